@@ -108,9 +108,8 @@ func (wl *waitList) countParked(w *waiter, n int64) {
 	f, at := w.flow, w.row.parking
 	f.parked += n
 	setOrDelete(f.lane.pool.parked, deadline{at.until, w}, n > 0)
-	w.work().indexKeeper(int(n))
+	w.work().indexTurn(int(n))
 	if at.onValue() {
-		w.work().indexInLine(int(n))
 		if at.reason() == KeyCap {
 			f.inCapLines += n
 		}

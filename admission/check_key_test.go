@@ -54,6 +54,7 @@ func (c *census) checkEntryKeys(p *pool) {
 	c.checkRuns(p)
 	c.checkKeyIndexes(p)
 	c.checkLines(p)
+	c.checkValueLines(p)
 }
 
 // runs calls visit for every live claim.
@@ -142,14 +143,14 @@ func (c *census) checkLines(p *pool) {
 }
 
 // keyIsKept reports whether the flow's first entry waits for a key only because other work keeps it, or because
-// other tenants have filled the table of keys.
+// other tenants have filled the table of keys or taken an all_tenants bucket's tokens. None of those requeues the flow.
 func (c *census) keyIsKept(f *flow) bool {
 	if f.keyReason(nil, c.t) == ReasonNone {
 		return false
 	}
 	n := f.firstQueue().need()
 	for b := range f.buckets(c.t).Buckets(limit.KeyScope, &n.Usage) {
-		if b.Charge() > 0 && !b.Gives(b.Charge(), 0) {
+		if b.Charge() > 0 && !b.AllTenants() && !b.Gives(b.Charge(), 0) {
 			return false
 		}
 	}

@@ -35,6 +35,8 @@ func (c *census) checkWaking(p *pool) {
 		w := at.waiter
 		if parked(w.flow, w.row.parking); w.row.parking.inCapLine() {
 			byKey++
+		} else if w.row.parking.onValue() {
+			continue
 		} else if w.row.parking.Bucket == "" || !c.featureLevel.has(wakeByBucket) {
 			byKey += len(w.flow.tenant.keysAndLock(w.Keys, w.lockKey))
 		}

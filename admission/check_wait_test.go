@@ -51,7 +51,7 @@ func (c *census) checkWaiters() {
 		}
 		for key, value := range w.Keys.All() {
 			_, indexed := f.tenant.pool.keyWaiters.Get(keyWaiter{tenantKey{f.tenant, keyID{key, value}}, f.num, w.source(), w.seq, w})
-			if c.equal(where+" is indexed by key", indexed, w.queued || parked && row.parking.Bucket == "" && row.parking.reason() != LockBusy); indexed {
+			if c.equal(where+" is indexed by key", indexed, w.queued || parked && row.parking.Bucket == "" && !row.parking.onValue() && row.parking.reason() != LockBusy); indexed {
 				keys[f.tenant.pool]++
 			}
 		}

@@ -109,14 +109,6 @@ func (q *queue) indexKeys(add bool) {
 	}
 	f, at := q.route.flow, q.row.parking
 	p := f.lane.pool
-	if at.onValue() || q.row.ticket != (TicketRow{}) {
-		n := -1
-		if add {
-			n = 1
-		}
-		q.work().indexInLine(n)
-		q.work().indexKeeper(n)
-	}
 	if at.onKey() {
 		setOrDelete(p.keyLines, q.keyLineItem(at), add)
 	}
@@ -279,10 +271,12 @@ func (x *dueIndex) afterClaim(q *queue) {
 		return
 	}
 	q.indexKeys(false)
+	q.work().indexTurn(-1)
 	x.seq++
 	x.writeQueue(q).arrival = x.seq
 	q.row.ticket = TicketRow{}
 	q.indexKeys(true)
+	q.work().indexTurn(1)
 	x.parkOnKey(q)
 }
 

@@ -66,6 +66,7 @@ func (x *dueIndex) routeOf(f *flow, name string) *route {
 func (x *dueIndex) offer(q *queue) {
 	r := q.route
 	q.indexKeys(true)
+	q.work().indexTurn(1)
 	if q.paused() {
 		r.flow.pausedQueues.Push(q)
 		return
@@ -91,6 +92,7 @@ func (x *dueIndex) offer(q *queue) {
 func (x *dueIndex) retract(q *queue) {
 	r := q.route
 	q.indexKeys(false)
+	q.work().indexTurn(-1)
 	if q.row.ticket.Key != "" {
 		x.writeQueue(q).ticket = q.row.ticket.ended()
 	}

@@ -117,7 +117,7 @@ func (f *flow) awaitsOwnPermits(src source, now Instant) bool {
 
 // capAside returns how many slots the tenant's earlier work, in the lanes from rank down, reserves ahead of n.
 func (f *flow) capAside(n *need, rank int, now Instant) (aside int64) {
-	if f.slotKeptByKeeper(n, rank, now) {
+	if _, kept := f.slotKeeperAhead(n, rank, now); kept {
 		return 1
 	}
 	for _, k := range f.tenant.slotKeepers(now) {

@@ -35,7 +35,7 @@ type ownHead struct {
 func (f *flow) ownAside(n *need, b *limit.Bucket, now Instant) int64 {
 	var kept reserve.Kept
 	f.scanOwnTokens(n, b, now, func(h ownHead) { kept = kept.With(reserve.SetAside{Amount: h.amount}) })
-	return kept.With(reserve.SetAside{Amount: f.tokensKeptByKeeper(n, b, now)}).Of(b)
+	return kept.Of(b)
 }
 
 // scanOwnTokens calls visit for the work that ownAside counts.
@@ -43,6 +43,11 @@ func (f *flow) scanOwnTokens(n *need, b *limit.Bucket, now Instant, visit func(o
 	t := f.tenant
 	if t.jobs+t.waiting == 0 || b.AllTenants() || !t.pool.featureLevel.has(orderWithinTenant) {
 		return
+	}
+	if t.keepers > 0 {
+		if h := f.tokensKeptByKeeper(n, b, now); h.amount > 0 {
+			visit(h)
+		}
 	}
 	key, own := keyIn(&n.Usage, b), f.placeIn(n, b)
 	first := fromJobs

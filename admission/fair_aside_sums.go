@@ -115,7 +115,7 @@ func (t *tenant) ample(b *limit.Bucket, n int64) bool {
 // tokens is the cached form of flow.ownAside. It may return 0 if the bucket can give asked tokens despite all set-asides.
 func (o *ownSums) tokens(f *flow, n *need, b *limit.Bucket, asked int64, now Instant) int64 {
 	switch {
-	case b.AllTenants() || f.tenant.ample(b, asked) || !f.lane.pool.featureLevel.has(orderWithinTenant):
+	case f.tenant.ample(b, asked) || !f.lane.pool.featureLevel.has(orderWithinTenant):
 		return 0
 	case o.scans(f.tenant) || (b.Scope() == ScopeTenant && o.of(f.tenant, now).scansFirst(b)):
 		return f.ownAside(n, b, now)
@@ -135,6 +135,9 @@ func (s *tenantSums) scansFirst(b *limit.Bucket) bool {
 }
 
 func (s *tenantSums) keptTokens(f *flow, n *need, b *limit.Bucket, now Instant) int64 {
+	if b.AllTenants() { // the value's line orders the work instead
+		return 0
+	}
 	key, at := keyIn(&n.Usage, b), f.placeIn(n, b)
 	if s.tokens[key] == nil {
 		putIn(&s.tokens, key, s.tenant.sumTokens(key, now))
@@ -150,7 +153,7 @@ func (s *tenantSums) keptTokens(f *flow, n *need, b *limit.Bucket, now Instant) 
 			kept = kept.With(reserve.SetAside{Amount: f.keptTokens(fromJobs, &u, b, f.lane, now)})
 		}
 	}
-	return kept.With(reserve.SetAside{Amount: f.tokensKeptByKeeper(n, b, now)}).Of(b)
+	return kept.With(reserve.SetAside{Amount: f.tokensKeptByKeeper(n, b, now).amount}).Of(b)
 }
 
 // sumTokens builds the ledgers of all buckets of a key in one pass, in which each head visits only its own buckets.
@@ -220,13 +223,16 @@ func (s *tenantSums) keptLock(f *flow, n *need, now Instant) int64 {
 
 // slots is the cached form of flow.capAside.
 func (o *ownSums) slots(f *flow, n *need, rank int, now Instant) int64 {
-	if o.scans(f.tenant) || f.slotKeptByKeeper(n, rank, now) {
+	if o.scans(f.tenant) {
 		return f.capAside(n, rank, now)
 	}
 	return o.of(f.tenant, now).keptSlots(f, n, rank, now)
 }
 
 func (s *tenantSums) keptSlots(f *flow, n *need, rank int, now Instant) int64 {
+	if _, kept := f.slotKeeperAhead(n, rank, now); kept {
+		return 1
+	}
 	if s.slots == nil {
 		s.slots = &slotLedgers{}
 		for _, k := range s.tenant.slotKeepers(now) {

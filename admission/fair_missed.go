@@ -100,6 +100,13 @@ func keeperLess(a, b keeper) bool {
 	return cmp.Or(a.compare(b.tenantKey), cmp.Compare(a.lane, b.lane), cmp.Compare(a.seq, b.seq)) < 0
 }
 
+// indexTurn adds the work to its value's line and to the keepers, as far as it belongs there, if n is 1. It removes it if
+// n is -1.
+func (w keyedWork) indexTurn(n int) {
+	w.indexInLine(n)
+	w.indexKeeper(n)
+}
+
 // indexKeeper adds the work to pool.keepers if n is 1, and removes it if n is -1. It ignores work that is no keeper.
 func (w keyedWork) indexKeeper(n int) {
 	if !w.ticket().Missed || !w.parking().forKey() {
@@ -161,18 +168,19 @@ func (f *flow) lockKeptByKeeper(n *need, now Instant) bool {
 	return ok
 }
 
-// slotKeptByKeeper reports whether a keeper has one of the tenant's slots ahead of n, under a cap on the lanes from rank down.
-func (f *flow) slotKeptByKeeper(n *need, rank int, now Instant) bool {
+// slotKeeperAhead returns the keeper that has one of the tenant's slots ahead of n, under a cap on the lanes from rank down.
+func (f *flow) slotKeeperAhead(n *need, rank int, now Instant) (keyedWork, bool) {
 	w, ok := f.keeperAhead(n, keyID{}, n.seq, now)
-	return ok && w.flow().lane.rank >= rank && w.source() != fromRateWaiters
+	return w, ok && w.flow().lane.rank >= rank && w.source() != fromRateWaiters
 }
 
-// tokensKeptByKeeper returns the tokens that a keeper has ahead of n in a TENANT or KEY bucket.
-func (f *flow) tokensKeptByKeeper(n *need, b *limit.Bucket, now Instant) int64 {
+// tokensKeptByKeeper returns the keeper that has tokens ahead of n in a TENANT or KEY bucket. The amount is 0 if none has.
+func (f *flow) tokensKeptByKeeper(n *need, b *limit.Bucket, now Instant) (h ownHead) {
 	if w, ok := f.keeperAhead(n, keyIn(&n.Usage, b), f.placeIn(n, b).Arrival, now); ok {
-		if tokens, applies := b.ChargeFor(new(w.usage())); applies {
-			return tokens
+		u := w.usage()
+		if tokens, applies := b.ChargeFor(&u); applies {
+			return ownHead{w.flow(), u, tokens}
 		}
 	}
-	return 0
+	return h
 }

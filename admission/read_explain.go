@@ -69,7 +69,8 @@ type TenantState struct {
 	Plan string
 }
 
-// LineState describes what is ahead of a request or a job in its lane.
+// LineState describes what is ahead of a request or a job in its lane or, while an all_tenants bucket refuses it, in the
+// line for that value.
 type LineState struct {
 	// Tag is the place of the request or job in its fair queue; the lowest tag goes next. Floor is that queue's
 	// virtual time, which no queued tag is below.
@@ -186,6 +187,9 @@ func (s *State) fullLimitCheck(e *Explanation, f *flow, n need, src source) *lim
 
 func (e *Explanation) conclude(c *limitCheck) {
 	e.Limits = c.consulted
+	if line, waits := c.lineOnValue(); waits {
+		e.Line = line
+	}
 	if c.reason != ReasonNone {
 		e.Shed = c.shed()
 	}

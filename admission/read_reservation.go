@@ -58,6 +58,9 @@ func (c *limitCheck) ownTokensAhead() (r *Reservation) {
 		if b.Charge() == 0 || !c.behindAside(&b, b.Charge()) {
 			continue
 		}
+		if b.AllTenants() {
+			return c.aheadOnValue(&b)
+		}
 		c.flow.scanOwnTokens(&c.need, &b, c.now, func(h ownHead) {
 			if r == nil || h.flow.lane.rank < c.pool.lane(r.Lane).rank {
 				r = c.describeAside(h.flow, &h.usage, bucketLimit(&b, h.amount, 0), b.ReadyAt(h.amount, 0))
@@ -73,11 +76,15 @@ func (c *limitCheck) ownSlotAhead() (r *Reservation) {
 		if r != nil || c.need.Slotless || c.flow.capAside(&c.need, own.Rank, c.now) < own.Room(&c.flow.tenant.active) {
 			continue
 		}
+		slot := Limit{Name: string(own.Kind), Scope: ScopeTenant, Asked: 1}
+		if w, ok := c.flow.slotKeeperAhead(&c.need, own.Rank, c.now); ok {
+			return c.describeAside(w.flow(), new(w.usage()), slot, logtime.Never)
+		}
 		for _, k := range c.flow.tenant.slotKeepers(c.now) {
 			if k.holds(c.flow, &c.need, own.Rank) && (r == nil || k.flow.lane.rank < c.pool.lane(r.Lane).rank) {
 				u := k.flow.headUsage(k.source)
 				at, _ := k.flow.narrowTokensAt(&u, c.now)
-				r = c.describeAside(k.flow, &u, Limit{Name: string(own.Kind), Scope: ScopeTenant, Asked: 1}, at)
+				r = c.describeAside(k.flow, &u, slot, at)
 			}
 		}
 	}

@@ -130,6 +130,21 @@ func addRollout(st *admission.State) {
 	st.Apply(admission.Entry{Index: st.Index() + 1, T: at, W: wall, Ops: append(ops, with(2))})
 }
 
+// addLine upgrades a state to level 10, and adds a pool in which two tenants wait for one value of an all_tenants bucket.
+func addLine(st *admission.State) {
+	p, _, _ := st.Policy()
+	p.Pools = append(slices.Clone(p.Pools), admission.PoolPolicy{Name: "crawl", Buckets: []admission.BucketPolicy{
+		{Name: "host", Scope: admission.ScopeKey, Key: "host", AllTenants: true, Capacity: 1, Refill: 1, Period: time.Hour},
+	}})
+	ops := []admission.Op{admission.Upgrade{Level: admission.Level10}, admission.ApplyPolicy{Policy: p, ExpectedRevision: admission.AnyRevision}}
+	for _, tenant := range []string{"a", "b", "c"} {
+		keys := admission.NewKeys(map[string]string{"host": "example.com"})
+		ops = append(ops, &admission.Acquire{Pool: "crawl", Tenant: tenant, Cost: 1, Keys: keys, MaxWait: time.Minute})
+	}
+	at, wall := st.Now()
+	st.Apply(admission.Entry{Index: st.Index() + 1, T: at, W: wall, Ops: ops})
+}
+
 func snapshotBytes(t testing.TB, st *admission.State) []byte {
 	t.Helper()
 	var b bytes.Buffer
@@ -149,6 +164,7 @@ func TestSnapshotsRestoreTheState(t *testing.T) {
 	addKeys(st, 3)
 	addEvents(st)
 	addRecords(st)
+	addLine(st)
 	addRollout(st)
 	kinds := map[string]int{}
 	for row := range st.Snapshot().Rows() {

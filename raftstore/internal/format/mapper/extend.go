@@ -149,6 +149,13 @@ func LeaseOrNil(l admission.PollLeaseRow) *storagev1.PollLeaseRow {
 	}
 }
 
+func ticketOrNil(t admission.TicketRow) *storagev1.TicketRow {
+	if t == (admission.TicketRow{}) {
+		return nil
+	}
+	return &storagev1.TicketRow{Key: t.Key, Kept: string(t.Kept), Until: int64(t.Until), Missed: t.Missed}
+}
+
 func parkingOrNil(p admission.ParkingRow) *storagev1.ParkingRow {
 	if p == (admission.ParkingRow{}) {
 		return nil

@@ -29,7 +29,7 @@ import (
 // goverter:useUnderlyingTypeMethods
 // goverter:enum no
 // goverter:extend calendarOrNil tokenShareOrNil batchOrNil chargeOrNil sweepOrNil clockOrNil memoryOrNil LeaseOrNil parkingOrNil usageOrNil finishedJobsOrNil
-// goverter:extend blameOrNil breakerOrNil
+// goverter:extend blameOrNil breakerOrNil ticketOrNil
 // goverter:extend (widen|narrow).*
 type Mappers interface {
 	// Operations.

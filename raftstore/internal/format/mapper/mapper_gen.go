@@ -1550,7 +1550,7 @@ func QueueRowToStorage(source admission.QueueRow) *v1.QueueRow {
 	storagev1QueueRow.FreedAt = logtimeInstantToInt64(source.FreedAt)
 	storagev1QueueRow.Since = logtimeInstantToInt64(source.Since)
 	storagev1QueueRow.Lags = source.Lags
-	storagev1QueueRow.Ticket = admissionTicketRowToPStoragev1TicketRow(source.Ticket)
+	storagev1QueueRow.Ticket = ticketOrNil(source.Ticket)
 	return &storagev1QueueRow
 }
 func ReceiptRowFromStorage(source *v1.ReceiptRow) admission.ReceiptRow {
@@ -2224,7 +2224,7 @@ func WaiterRowToStorage(source admission.WaiterRow) *v1.WaiterRow {
 	storagev1WaiterRow.CostIfLost = source.CostIfLost
 	storagev1WaiterRow.CostsIfLost = packedAmountsToString(source.CostsIfLost)
 	storagev1WaiterRow.Prepaid = packedAmountsToString(source.Prepaid)
-	storagev1WaiterRow.Ticket = admissionTicketRowToPStoragev1TicketRow(source.Ticket)
+	storagev1WaiterRow.Ticket = ticketOrNil(source.Ticket)
 	return &storagev1WaiterRow
 }
 func adaptiveRunToPStoragev1SignalRunRow(source admission.SignalRunRow) *v1.SignalRunRow {
@@ -2340,14 +2340,6 @@ func admissionTenantPutToPStoragev1TenantPut(source admission.TenantPut) *v1.Ten
 	storagev1TenantPut.Tenant = policyTenantToPStoragev1TenantPolicy(source.Tenant)
 	storagev1TenantPut.Remove = source.Remove
 	return &storagev1TenantPut
-}
-func admissionTicketRowToPStoragev1TicketRow(source admission.TicketRow) *v1.TicketRow {
-	var storagev1TicketRow v1.TicketRow
-	storagev1TicketRow.Key = source.Key
-	storagev1TicketRow.Kept = packedAmountsToString(source.Kept)
-	storagev1TicketRow.Until = logtimeInstantToInt64(source.Until)
-	storagev1TicketRow.Missed = source.Missed
-	return &storagev1TicketRow
 }
 func admissionTokenCreditRowToPStoragev1TokenCreditRow(source admission.TokenCreditRow) *v1.TokenCreditRow {
 	var storagev1TokenCreditRow v1.TokenCreditRow

@@ -1,0 +1,204 @@
+package admission
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+)
+
+const hostGap = 100 * time.Millisecond
+
+func hostBucket(capacity int64) BucketPolicy {
+	return BucketPolicy{Name: "host", Scope: ScopeKey, Key: "host", AllTenants: true, Capacity: capacity, Refill: 1, Period: hostGap}
+}
+
+func onHost(host string) Keys { return NewKeys(map[string]string{"host": host}) }
+
+func (s *story) fetch(tenant, host string, wait time.Duration) Decision {
+	s.Helper()
+	return s.acquire(&Acquire{Pool: "p", Tenant: tenant, Cost: 1, Keys: onHost(host), MaxWait: wait, RateOnly: true})
+}
+
+func (s *story) planPages(tenant, host string, n int) {
+	s.Helper()
+	var jobs []JobSpec
+	for i := range n {
+		jobs = append(jobs, JobSpec{Tenant: tenant, Key: fmt.Sprint(host, "/", i), Relative: true, Keys: onHost(host)})
+	}
+	s.plan(jobs...)
+}
+
+// crawl polls once for each token, and returns the tenants of the claims in order.
+func (s *story) crawl(tokens int) string {
+	s.Helper()
+	var got []string
+	for range tokens {
+		s.wait(hostGap)
+		for _, c := range s.poll(10) {
+			got = append(got, c.Permit.Tenant)
+			s.release(c.Permit.Token)
+		}
+	}
+	return strings.Join(got, "")
+}
+
+func TestTenantsShareAValuesTokens(t *testing.T) {
+	s := tell(t, PoolPolicy{Buckets: []BucketPolicy{hostBucket(1)}})
+	want(t, "the first tenant is granted", s.fetch("a", "x", 0).Shed == nil, true)
+	shed := s.fetch("b", "x", 0).Shed
+	if shed == nil || shed.Reason != KeyRate || shed.RetryAfter != hostGap {
+		t.Fatalf("the second tenant got %+v, want KEY_RATE for %s", shed, hostGap)
+	}
+	want(t, "another value is granted", s.fetch("b", "y", 0).Shed == nil, true)
+}
+
+func TestAValuesLineSurvivesARestore(t *testing.T) {
+	s := tell(t, PoolPolicy{Buckets: []BucketPolicy{hostBucket(1)}, Overrides: []TenantPolicy{{ID: "c", Weight: 2}}})
+	for _, tenant := range []string{"a", "b", "c"} {
+		s.planPages(tenant, "x", 30)
+	}
+	s.crawl(6)
+	twin := &story{T: t, State: restored(t, s.State)}
+	got := s.crawl(16)
+	want(t, "the restored order", twin.crawl(16), got)
+	for tenant, n := range map[string]int{"a": 4, "b": 4, "c": 8} {
+		want(t, "claims of "+tenant+" in "+got, strings.Count(got, tenant), n)
+	}
+}
+
+func TestAValueCountsForTheTenantThatAddedIt(t *testing.T) {
+	slow := hostBucket(1)
+	slow.Period = time.Hour
+	s := tell(t, PoolPolicy{Buckets: []BucketPolicy{slow}, Limits: LimitsPolicy{Keys: 100}})
+	refused := 0
+	for i := range 150 {
+		if s.fetch("greedy", fmt.Sprint("g", i), 0).Shed != nil {
+			refused++
+		}
+	}
+	want(t, "the greedy tenant fills the table", refused >= 50, true)
+	s.State = restored(t, s.State)
+	want(t, "the greedy tenant is still refused", s.fetch("greedy", "new", 0).Shed != nil, true)
+	want(t, "another tenant adds a value", s.fetch("quiet", "new", 0).Shed == nil, true)
+
+	want(t, "deletion", s.do(&DeleteTenant{Pool: "p", Tenant: "quiet"})[0].(*DeleteTenantResult).Err, nil)
+	for i := 0; i < 10 && s.stepsPending(); i++ {
+		s.wait(time.Second)
+	}
+	want(t, "rows of the deleted tenant", s.pools.byName("p").buckets.KeyValuesOf("quiet"), 0)
+	want(t, "its usage stays", s.fetch("third", "new", 0).Shed.Reason, KeyRate)
+}
+
+func TestExplainNamesTheTenantsAheadOnAValue(t *testing.T) {
+	s := tell(t, PoolPolicy{Buckets: []BucketPolicy{hostBucket(1)}})
+	s.fetch("a", "x", 0)
+	s.fetch("b", "x", time.Minute)
+	s.planPages("c", "x", 2)
+	s.planPages("d", "x", 1)
+	s.poll(1)
+	e, err := s.Explain(s.t, s.w, &ExplainQuery{Request: Acquire{Pool: "p", Tenant: "d"}, Key: "x/0"})
+	if err != nil || e.Shed == nil || e.Reserved == nil {
+		t.Fatalf("explanation %+v, error %v", e, err)
+	}
+	want(t, "limit", e.Shed.Blocking[0].Name, "host")
+	want(t, "work ahead", e.Reserved.Tenant, "b")
+	want(t, "tenants ahead", fmt.Sprint(e.Line.Waiting, e.Line.Due, e.Line.First[0].Tenant, " ", e.Line.First[1].Tenant), "1 1b c")
+}
+
+// The lock is held whenever a token comes, and another user takes each token at once.
+func TestWorkThatNeedsALockAndABusyKeyRuns(t *testing.T) {
+	for _, allTenants := range []bool{true, false} {
+		for _, asJob := range []bool{true, false} {
+			t.Run(fmt.Sprintf("all_tenants=%t,job=%t", allTenants, asJob), func(t *testing.T) {
+				b := hostBucket(1)
+				b.AllTenants = allTenants
+				s := tell(t, PoolPolicy{Buckets: []BucketPolicy{b}})
+				rival := map[bool]string{true: "rival", false: "a"}[allTenants]
+				lockOnly := &Acquire{Pool: "p", Tenant: "a", Cost: 1, LockKey: "l", Keys: onHost("free"), MaxWait: time.Minute}
+				locker := func(i int) Decision {
+					lockOnly.Keys = onHost(fmt.Sprint("free", i))
+					return s.acquire(lockOnly)
+				}
+				for range 100 {
+					s.fetch(rival, "x", time.Minute)
+					if !allTenants { // a tenant's own key serves by arrival, so its backlog must come later
+						break
+					}
+				}
+				held := locker(0).Permit.Token
+				var waiter WaiterKey
+				if asJob {
+					s.plan(JobSpec{Tenant: "a", Key: "both", Relative: true, Keys: onHost("x"), LockKey: "l"})
+				} else {
+					waiter = s.acquire(&Acquire{Pool: "p", Tenant: "a", Cost: 1, LockKey: "l", Keys: onHost("x"), MaxWait: time.Minute}).Waiter
+				}
+				ran := func() bool {
+					if asJob {
+						return slices.Contains(keys(s.poll(1)), "both")
+					}
+					return s.waiters.get(waiter) == nil
+				}
+				for i := 1; i <= 5; i++ {
+					if ran() {
+						return
+					}
+					s.wait(hostGap / 2)
+					s.release(held)
+					if ran() {
+						return
+					}
+					held = locker(i).Permit.Token
+					s.wait(hostGap / 2)
+					if ran() {
+						return
+					}
+					s.fetch(rival, "x", 0)
+				}
+				t.Error("it did not run within five tokens")
+			})
+		}
+	}
+}
+
+func TestACappedTenantGetsItsTurnsOnAValue(t *testing.T) {
+	s := tell(t, PoolPolicy{Buckets: []BucketPolicy{hostBucket(1)}, Overrides: []TenantPolicy{{ID: "a", MaxActive: 1}}})
+	s.planPages("a", "x", 30)
+	s.planPages("b", "x", 60)
+	for i := range 60 {
+		s.planPages("a", fmt.Sprint("idle", i), 1)
+	}
+	var running []Claim
+	got := map[string]int{}
+	claim := func() {
+		for _, c := range s.poll(10) {
+			if strings.HasPrefix(c.Key, "x/") {
+				got[c.Permit.Tenant]++
+			}
+			running = append(running, c)
+		}
+	}
+	for range 30 { // slots are freed only between two tokens
+		claim()
+		s.wait(hostGap / 2)
+		for _, c := range running {
+			s.release(c.Permit.Token)
+		}
+		running = nil
+		claim()
+		s.wait(hostGap / 2)
+	}
+	want(t, "tokens used", got["a"]+got["b"], 30)
+	want(t, fmt.Sprintf("the capped tenant has a third or more of %v", got), got["a"] >= 10, true)
+}
+
+func TestALineDrainsWhenItsBucketIsRemoved(t *testing.T) {
+	s := tell(t, PoolPolicy{Buckets: []BucketPolicy{hostBucket(1)}})
+	s.planPages("a", "x", 3)
+	s.planPages("b", "x", 3)
+	want(t, "claims with the bucket", len(s.poll(10)), 1)
+	s.put(PoolPolicy{})
+	want(t, "claims without it", len(s.poll(10)), 5)
+	want(t, "lines", len(s.pools.byName("p").values.byValue), 0)
+}
