@@ -170,6 +170,9 @@ func (d *dispatch) serveHead(h *head) bool {
 		d.skipSiblings(f)
 		return true
 	}
+	if d.parked >= parkLimit && h.jobs() && f.firstNeedsLine(d.s.t) { // every flow behind it may, too
+		return false
+	}
 	if d.requeueIfStale(h) {
 		return true
 	}

@@ -111,7 +111,7 @@ func turnLess(a, b *turn) bool {
 	switch {
 	case a.in != b.in:
 		return a.in.num < b.in.num
-	case a.tenant == nil || b.tenant == nil: // a search for the lane's first turn
+	case a.tenant == nil || b.tenant == nil: // see laneLine.front
 		return a.tenant == nil && b.tenant != nil
 	}
 	return cmp.Or(cmp.Compare(a.tag-b.tag, 0), cmp.Compare(a.seq, b.seq), cmp.Compare(a.tenant.id, b.tenant.id)) < 0
@@ -130,6 +130,12 @@ func (f *flow) valueParking(n *need, b *limit.Bucket) parking {
 		return parking{}
 	}
 	return parking{key: b.Key(), ParkingRow: ParkingRow{Shared: true, Reason: uint8(rateReasonOf(b))}}
+}
+
+// firstNeedsLine reports whether the flow's first job must be parked in a value's line. When a value's tokens run out, that
+// is true of every tenant's job for it at once, so a dispatch parks only as many as parkLimit allows.
+func (f *flow) firstNeedsLine(now Instant) bool {
+	return f.tenant.keyedJobs > 0 && !f.ring.empty() && f.firstQueue().keyParking(nil, now).onValue()
 }
 
 // lineOf returns the line for the value of an all_tenants bucket, or nil.
@@ -164,6 +170,9 @@ func (l *valueLine) in(of *lane) *laneLine {
 	}
 	return nil
 }
+
+// front returns a search key that is before all of the lane's turns.
+func (l *laneLine) front() *turn { return &turn{turnID: turnID{in: l}} }
 
 // firstWaiting returns the highest lane that has a waiting turn, or nil.
 func (l *valueLine) firstWaiting() (first *laneLine) {

@@ -104,7 +104,7 @@ func TestExplainNamesTheTenantsAheadOnAValue(t *testing.T) {
 	}
 	want(t, "limit", e.Shed.Blocking[0].Name, "host")
 	want(t, "work ahead", e.Reserved.Tenant, "b")
-	want(t, "tenants ahead", fmt.Sprint(e.Line.Waiting, e.Line.Due, e.Line.First[0].Tenant, " ", e.Line.First[1].Tenant), "1 1b c")
+	want(t, "tenants ahead", fmt.Sprint(e.Line.Waiting, e.Line.Due, e.Line.First[0].Tenant, " ", e.Line.First[1].Tenant), "0 2b c")
 }
 
 // The lock is held whenever a token comes, and another user takes each token at once.
@@ -201,4 +201,40 @@ func TestALineDrainsWhenItsBucketIsRemoved(t *testing.T) {
 	s.put(PoolPolicy{})
 	want(t, "claims without it", len(s.poll(10)), 5)
 	want(t, "lines", len(s.pools.byName("p").values.byValue), 0)
+}
+
+func TestALogEntryParksOnlySomeOfAValuesTenants(t *testing.T) {
+	s := tell(t, PoolPolicy{Buckets: []BucketPolicy{hostBucket(1)}})
+	s.quick = true
+	for i := range 2*parkLimit + 100 {
+		s.planPages(fmt.Sprint("t", i), "x", 1)
+	}
+	s.planPages("last", "y", 1)
+	p := s.pools.byName("p")
+	for _, claims := range []string{"[x/0]", "[]", "[y/0]"} {
+		queued := p.lanes[0].positions[borrowing] + p.lanes[0].positions[entitled]
+		want(t, "claims", fmt.Sprint(keys(s.poll(10))), claims)
+		left := queued - p.lanes[0].positions[borrowing] - p.lanes[0].positions[entitled]
+		want(t, fmt.Sprint("flows that left the fair queue, ", left, ", are within the limit"), left <= parkLimit+2, true)
+	}
+}
+
+// BenchmarkBusyValue claims and releases one job of a value that many tenants wait for.
+func BenchmarkBusyValue(b *testing.B) {
+	for _, tenants := range []int{60, 30_000} {
+		s := &story{T: &testing.T{}, State: NewAt(LatestLevel()), quick: true}
+		s.put(PoolPolicy{Buckets: []BucketPolicy{hostBucket(1)}})
+		for i := range tenants {
+			s.planPages(fmt.Sprint("t", i), "x", 2)
+		}
+		s.crawl(20)
+		b.Run(fmt.Sprint("tenants=", tenants), func(b *testing.B) {
+			for b.Loop() {
+				s.wait(hostGap)
+				c := s.poll(1)[0]
+				s.release(c.Permit.Token)
+				s.plan(JobSpec{Tenant: c.Permit.Tenant, Key: c.Key, Relative: true, Keys: onHost("x")})
+			}
+		})
+	}
 }

@@ -27,7 +27,7 @@ func (v *valueLines) firstWork(l *valueLine) (t *turn, first keyedWork, ok bool)
 	if in == nil {
 		return nil, first, false
 	}
-	t, _ = collection.AtOrAfter(v.waiting, &turn{turnID: turnID{in: in}})
+	t, _ = collection.AtOrAfter(v.waiting, in.front())
 	for _, seat := range t.seats {
 		if !seat.waits() {
 			continue

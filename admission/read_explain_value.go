@@ -8,9 +8,6 @@ import (
 
 // This file explains what is ahead of work in the line for an all_tenants value; see fair_value.go.
 
-// maxTurnsAhead bounds the tenants that lineOnValue counts.
-const maxTurnsAhead = 10_000
-
 // aheadOnValue returns the other work that gets the bucket's next tokens, or nil if that is the checked work itself.
 func (c *limitCheck) aheadOnValue(b *limit.Bucket) *Reservation {
 	v := &c.pool.values
@@ -28,7 +25,8 @@ func (c *limitCheck) aheadOnValue(b *limit.Bucket) *Reservation {
 	return c.describeAside(w.flow(), &u, bucketLimit(b, tokens, 0), b.ReadyAt(tokens, 0))
 }
 
-// lineOnValue returns the tenants whose turns come before the checked work's, if a value's line holds it.
+// lineOnValue returns the tenants whose turns come before the checked work's, if a value's line holds it. A turn
+// covers jobs and waiters alike, so all count as the checked work's kind.
 func (c *limitCheck) lineOnValue() (at LineState, waits bool) {
 	v, f := &c.pool.values, c.flow
 	if len(v.byValue) == 0 {
@@ -38,21 +36,41 @@ func (c *limitCheck) lineOnValue() (at LineState, waits bool) {
 		if !b.AllTenants() || !f.behindOnValue(&c.need, &b, b.Charge()) {
 			continue
 		}
-		line := v.lineOf(&b)
+		line, ahead := v.lineOf(&b), int64(0)
 		for _, l := range c.pool.lanes[:f.lane.rank+1] {
 			if in := line.in(l); in != nil {
-				at.addTurns(v, in, f)
+				ahead += v.turnsBefore(in, f)
+				at.appendTurns(v, in, f)
 			}
+		}
+		if c.need.single {
+			at.Waiting = ahead
+		} else {
+			at.Due = ahead
 		}
 		return at, true
 	}
 	return at, false
 }
 
-// addTurns adds a lane's waiting turns that come before the flow's.
-func (l *LineState) addTurns(v *valueLines, in *laneLine, f *flow) {
-	collection.Ascend(v.waiting, &turn{turnID: turnID{in: in}}, func(t *turn) bool {
-		if t.in != in || (t.tenant == f.tenant && in.lane == f.lane) || l.Due+l.Waiting >= maxTurnsAhead {
+// turnsBefore counts the other tenants' waiting turns in a lane that come before the flow's.
+func (v *valueLines) turnsBefore(in *laneLine, f *flow) int64 {
+	switch own := v.turns[turnID{in, f.tenant}]; {
+	case own == nil:
+		return int64(in.waiting)
+	case in.lane == f.lane:
+		return collection.Rank(v.waiting, own, turnLess) - collection.Rank(v.waiting, in.front(), turnLess)
+	case own.waiting:
+		return int64(in.waiting - 1)
+	}
+	return int64(in.waiting)
+}
+
+// appendTurns appends the tenants that turnsBefore counts to First, until it is full.
+func (l *LineState) appendTurns(v *valueLines, in *laneLine, f *flow) {
+	left := v.turnsBefore(in, f)
+	collection.Ascend(v.waiting, in.front(), func(t *turn) bool {
+		if left == 0 || len(l.First) == aheadShown {
 			return false
 		}
 		if t.tenant == f.tenant {
@@ -66,10 +84,7 @@ func (l *LineState) addTurns(v *valueLines, in *laneLine, f *flow) {
 				ahead.Waiting += int64(seat.parked)
 			}
 		}
-		l.Due, l.Waiting = l.Due+min(ahead.Due, 1), l.Waiting+min(ahead.Waiting, 1)
-		if len(l.First) < aheadShown {
-			l.First = append(l.First, ahead)
-		}
+		l.First, left = append(l.First, ahead), left-1
 		return true
 	})
 }

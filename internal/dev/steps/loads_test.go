@@ -31,6 +31,8 @@ type shape struct {
 	behindLongPermit bool
 	// With batches, polls ask for them.
 	batches bool
+	// With polledFirst, polls have parked the jobs before the load is measured, which takes several log entries.
+	polledFirst bool
 }
 
 const (
@@ -71,6 +73,7 @@ func loads() (all []load) {
 		add(v.name+"-KEY-timeouts", linear, models(perKey(1)).with(key).timingOut())
 		add(v.name+"-lock", linear, models().with(func(op *admission.Acquire, i int) { op.LockKey = v.value(i) }))
 	}
+	add("categories/all-tenants-KEY", linear, models(sharedHost).with(onOneHost))
 	costly := func(op *admission.Acquire, _ int) { op.Cost = 2 }
 	add("categories/concurrent-POOL", linear, models(concurrent(admission.ScopePool, "")))
 	add("categories/concurrent-TENANT", linear, models(concurrent(admission.ScopeTenant, "")))
@@ -96,6 +99,8 @@ func loads() (all []load) {
 	oneKey := func(int) admission.Acquire { return ownKey(0) }
 	add("backlog/one-KEY", logarithmic, shape{limit: daily(admission.ScopeKey, "user"), job: oneKey, copies: 1})
 	add("backlog/timeouts", logarithmic, shape{limit: poolCap, job: oneTenant, copies: 1}.timingOut())
+	add("backlog/all-tenants-KEY", logarithmic, shape{limit: sharedHost, job: oneTenant, copies: 1}.with(onOneHost))
+	add("tenants/all-tenants-KEY", logarithmic, shape{limit: sharedHost, job: ownTenant, copies: 1, polledFirst: true}.with(onOneHost))
 	add("tenants/pool-cap", logarithmic, shape{limit: poolCap, job: ownTenant, copies: 1})
 	add("tenants/shared-calls", logarithmic, shape{limit: sharedCalls, job: ownTenant, copies: 1, batches: true})
 	add("tenants/empty", logarithmic, shape{limit: daily(admission.ScopeTenant, ""), job: ownTenant, copies: 1, spent: true})
@@ -166,6 +171,12 @@ func gpus(p *admission.PoolPolicy, _ int) {
 
 func onOneHost(op *admission.Acquire, i int) {
 	op.Keys = admission.NewKeys(map[string]string{"host": "h", "user": strconv.Itoa(i)})
+}
+
+func sharedHost(p *admission.PoolPolicy, _ int) {
+	p.Buckets = append(p.Buckets, admission.BucketPolicy{
+		Name: "host", Scope: admission.ScopeKey, Key: "host", AllTenants: true, Capacity: 2, Refill: 1, Period: 20 * time.Second,
+	})
 }
 
 func perKey(capacity int64) func(*admission.PoolPolicy, int) {

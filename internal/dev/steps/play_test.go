@@ -38,6 +38,9 @@ func (l load) play(t testing.TB, size int) *run {
 	long := r.holdLongPermit()
 	r.fill(size)
 	r.pass("", 10*time.Second)
+	for i := 0; i < 10 && l.polledFirst; i++ {
+		r.log("", &admission.NextDue{Pool: pool, MaxItems: 1, Tenant: r.pollTenant})
+	}
 	runtime.GC()
 	r.steps, r.longest = map[string]cost{}, 0
 	r.calls(size)
