@@ -370,6 +370,11 @@ func (s *State) requestIDs() (n int) {
 // checkAtRest checks that no flow is dirty and no round is open between log entries.
 func (c *census) checkAtRest() {
 	c.equal("dirty flows", len(c.fair.dirty), 0)
+	for _, p := range c.pools.list {
+		for _, l := range p.sharing {
+			c.equal("lane "+l.name+" is owed its min_share", l.owed(), l.isOwed())
+		}
+	}
 	c.equal("classes with an open round", len(c.fair.inRound), 0)
 	collection.Scan(c.fair.flows, func(i flowItem) bool {
 		row := i.row

@@ -223,6 +223,9 @@ func (a *setAsides) slotsFrom(lane int, at rank) (n int64) {
 		if at.Flow.lane.pool.reservation().leasesByTrack() {
 			most = n + leases.Total
 		}
+		if at.Flow.lane.rank < lane { // an owed lane keeps one slot from a higher one
+			most = n + 1
+		}
 		for aside := range a.slots[lane].Ahead(a.end()) {
 			if h := a.holder(aside); h != nil {
 				n = min(n+min(aside.Amount, h.takersBefore(at, true)), most)

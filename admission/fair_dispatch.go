@@ -97,7 +97,7 @@ func (d *dispatch) prepare(acquires []*pendingAcquire) {
 // unblock work that the pass has already gone by, so the next pass starts from the top.
 func (d *dispatch) pass() bool {
 	d.beginPass()
-	d.pool.updateShares(d.s.t)
+	d.pool.orderLanes()
 	for _, l := range d.pool.order {
 		pending := d.orderPending(l)
 		if !pending && !l.hasHeads(d.polls, d.s.t) {

@@ -23,7 +23,7 @@ import (
 //
 // Invariants:
 //   - The order depends only on stored state, never on the time of a read. So a refusal needs no log write.
-//   - The order changes only in updateShares and noteScarcity, which run between the passes of a dispatch.
+//   - The order changes only between the passes of a dispatch, so the set-asides of one pass agree on it.
 //   - A lane keeps credit only while it has queued work that could use it.
 //   - What no higher lane wanted is free, so a lane that ran alone owes at most its latest grant.
 
@@ -89,6 +89,9 @@ func (l *lane) isOwed() bool {
 // first. By rank, a higher one would keep taking the slot that a lower one has just released, and that lane cannot catch
 // up with more slots later.
 func (p *pool) orderLanes() (changed bool) {
+	if p.sharing == nil {
+		return false
+	}
 	p.order = p.order[:0]
 	for _, l := range p.sharing {
 		l.minShare.owed = l.isOwed()
@@ -115,11 +118,9 @@ func (l *lane) wantsShare() bool {
 }
 
 // updateShares brings the accounts and the order up to date with the slots in use and the queued work. It must run
-// after those have changed, before time advances.
+// after those have changed, before time advances. It must not run in a dispatch, which takes flows out of their queues
+// for a while; see skipIfUnservable.
 func (p *pool) updateShares(now Instant) {
-	if p.sharing == nil {
-		return
-	}
 	for _, l := range p.sharing {
 		// Nobody else wanted the slots beyond the share, rounded up. Credit buys at most one slot, so no more than one earns any.
 		m, due := l.minShare, l.minShare.percent*p.active.Total()
@@ -153,7 +154,7 @@ func (s *State) noteScarcity(p *pool) bool {
 	var scarce limit.Mask
 	var needed [2 * MaxLanes]limit.Mask
 	s.walk(p, nil, &s.fair.passed, s.t, func(h head) bool {
-		scarce = scarce.Or(h.lacks.AndNot(p.buckets.Concurrent()))
+		scarce = scarce.Or(h.lacks.Or(h.stuck).AndNot(p.buckets.Concurrent())) // a paused rate is scarce when it resumes
 		if rank := h.Flow.lane.rank; !h.lacksSlot {
 			needed[rank] = needed[rank].Or(h.lacks).Or(h.keeps)
 		}
@@ -170,12 +171,13 @@ func (s *State) noteScarcity(p *pool) bool {
 // credit.
 func (l *lane) shareSlot(now Instant) {
 	for _, other := range l.pool.sharing {
-		switch m := other.minShare; {
+		m := other.minShare
+		m.accrue(now)
+		switch {
 		case m.owed && other.place < l.place:
-			m.accrue(now)
 			m.slotCredit = min(m.slotCredit, 0)
 		case other == l && (!m.owed || m.wanted.Any()): // no higher lane wanted the slot, or the grant is paid in tokens
-			m.slotCredit, m.since = 0, now
+			m.slotCredit = 0
 		}
 	}
 }

@@ -3,8 +3,8 @@ package admission
 import "slices"
 
 // reclaims is the law that while an entitled tenant has demand in a lane, there are no borrowed
-// grants in that lane and no grants below it [I9]. Grants only use up capacity, so demand that is
-// left after a log entry existed throughout its dispatch.
+// grants in that lane and no grants below it, except in a lane with a min_share [I9]. Grants only use up
+// capacity, so demand that is left after a log entry existed throughout its dispatch.
 //
 // Demand is attached waiters, and due entries that a poll in this log entry could still claim given
 // its lanes, limits, node and cycle. It excludes work that the tenant's own limits hold, and work
@@ -30,12 +30,16 @@ func (reclaims) see(h *history, e Entry, results []Result) {
 			for i, g := range grants {
 				below := rankOf(r.policy, g.Lane) - rankOf(r.policy, d.lane)
 				inItsWay := g.takesSlot() || d.slotless
-				if inItsWay && (below > 0 || below == 0 && classes[i] == borrowing) {
+				if inItsWay && (below > 0 && !hasMinShare(r.policy, g.Lane) || below == 0 && classes[i] == borrowing) {
 					h.Errorf("%s was granted in %s, class %d, while %s is entitled to more in %s: %+v", g.Tenant, g.Lane, classes[i], d.tenant, d.lane, g.op)
 				}
 			}
 		}
 	}
+}
+
+func hasMinShare(p *PoolPolicy, lane string) bool {
+	return slices.ContainsFunc(p.Lanes, func(l LanePolicy) bool { return l.Name == lane && l.MinShare > 0 })
 }
 
 // leftEntitled returns the demand of entitled tenants that the log entry did not serve.

@@ -182,7 +182,7 @@ func (h *history) checkSorted(p *PoolPolicy, e Entry, grants []given) {
 	classes := h.classesOf(p, grants)
 	last, lastClass := 0, entitled
 	for i, g := range grants {
-		if letIn(g, grants[:i]) || h.gaveUpSlot(grants[:i]) {
+		if letIn(g, grants[:i]) || h.gaveUpSlot(grants[:i]) || hasMinShare(p, g.Lane) {
 			continue
 		}
 		rank, class := rankOf(p, g.Lane), classes[i]

@@ -55,6 +55,7 @@ const (
 	Moves           // MovePool
 	SpentGrants     // grants with an optional release
 	NextRuns        // releases that snooze a job, or name its next run
+	MinShares       // lanes with a min_share
 
 	// All is every feature above.
 	All Features = 1<<iota - 1
@@ -114,6 +115,9 @@ func New(t *rapid.T, allowed Features) *Generator {
 	g.level = admission.LatestLevel()
 	if g.Uses(EarlierLevels) {
 		g.level = pick(g, "level", g.level, g.level, g.level, admission.FloorLevel())
+	}
+	if g.level < admission.Level10 {
+		g.features &^= MinShares
 	}
 	if allowed&Quotas == 0 || !g.oneIn(16, "many buckets") {
 		g.features &^= ManyBuckets

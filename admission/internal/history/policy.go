@@ -298,6 +298,10 @@ func (g *Generator) lanePolicy(p *admission.PoolPolicy, name string) admission.L
 		}
 		l.Yield = y
 	}
+	leavesTokens := func(l admission.LanePolicy) bool { return l.LeaveTokens != nil }
+	if len(p.Lanes) > 0 && !leavesTokens(l) && !slices.ContainsFunc(p.Lanes, leavesTokens) && g.sometimes(MinShares, 2, "has a min_share") {
+		l.MinShare = pick[int64](g, "min_share", 49, 30, 10)
+	}
 	l.AccountThrottling = g.oneIn(2, "account_throttling")
 	if g.oneIn(3, "own retry") {
 		l.Retry = admission.RetryPolicy{
@@ -319,7 +323,7 @@ func setKey[V any](m map[string]V, key string, v V) map[string]V {
 func (g *Generator) reorderLanes(p *admission.PoolPolicy) {
 	if len(p.Lanes) > 0 {
 		p.Lanes = rapid.Permutation(p.Lanes).Draw(g.t, "lanes")
-		p.Lanes[0].Yield = nil
+		p.Lanes[0].Yield, p.Lanes[0].MinShare = nil, 0
 	}
 }
 

@@ -27,6 +27,7 @@ var features = []feature{
 	{"concurrent slots", 2, addConcurrentSlots},
 	{"adaptive slots", 2, addAdaptiveSlots},
 	{"yield", 3, addYield},
+	{"min_share", 3, addMinShare},
 	{"entry keys", 4, addKeys},
 	{"batch", 2, addBatch},
 	{"cycle limit", 5, func(w *world, r *rand.Rand) { w.lane(pick(r, high, low)).TenantCycleLimit = pick[int64](r, 1, 2) }},
@@ -147,6 +148,13 @@ func addYield(w *world, r *rand.Rand) {
 	w.lane(low).Yield = pick(r,
 		&admission.YieldPolicy{Above: 2, Resume: 1},
 		&admission.YieldPolicy{Above: admission.Absent, Resume: admission.Absent, AboveAge: 4 * time.Second, ResumeAge: 2 * time.Second})
+}
+
+// addMinShare gives the low lane a share, unless it leaves tokens.
+func addMinShare(w *world, r *rand.Rand) {
+	if w.lane(low).LeaveTokens == nil {
+		w.lane(low).MinShare = pick[int64](r, 10, 30)
+	}
 }
 
 // addBatch gives batches to a lane whose due entries have no costs.

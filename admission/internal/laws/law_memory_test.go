@@ -19,6 +19,9 @@ func fullNeighbourChangesNothing(t *trial) error {
 	plain.addCrowd(lane, plain.allModes(), smallSizes)
 	plain.addPolls(plain.streams, anyFilter...)
 	plain.addFeatures()
+	if plain.pool.RefuseUnknown {
+		plain.override("hoarder")
+	}
 
 	crowded := *plain
 	crowded.steps = append(slices.Clone(plain.steps), step{midRun(t.Rand), "a neighbour fills its memory", hoard})

@@ -9,7 +9,7 @@ import (
 )
 
 // While a higher lane has queued work that lacks only shared tokens or slots, lower lanes get none of
-// them. The same holds for entitled tenants against borrowers.
+// them beyond their min_share. The same holds for entitled tenants against borrowers.
 func TestPriority(t *testing.T) { checkLaw(t, 25, priority) }
 
 // A lower lane gets only cycleLimitLoss of the tokens, which protect leaves over when a poll reaches its cycle limit.
@@ -43,13 +43,17 @@ func priority(t *trial) error {
 
 	served := w.play()
 	t.note("served  %v", served)
-	left := w.lossAtCycleLimit(urgent)
+	share := 0.0
+	if order == "lanes" {
+		share = w.mostOfMinShare()
+	}
+	left := w.lossAtCycleLimit(urgent) + share
 	for _, s := range w.streams[1:] {
 		if left -= served[s.name]; left < 0 {
 			return fmt.Errorf("%s got %.0f while urgent work was queued", s.name, served[s.name])
 		}
 	}
-	if owed := w.supply(urgentLane) - w.slack(urgent, 1); served[urgent.name] < owed {
+	if owed := w.supply(urgentLane) - share - w.slack(urgent, 1); served[urgent.name] < owed {
 		return fmt.Errorf("urgent got %.0f, and is owed at least %.0f", served[urgent.name], owed)
 	}
 	return nil

@@ -75,7 +75,7 @@ func refusedJobKeepsItsPlace(t *trial) error {
 	if retryAfter == admission.Absent {
 		return nil
 	}
-	left := w.lossAtCycleLimit(urgent)
+	left := w.lossAtCycleLimit(urgent) + w.mostOfMinShare()
 	for _, s := range w.streams[1:] {
 		left -= r.served[s.name]
 	}

@@ -189,7 +189,6 @@ func (r *shareRun) measure(limit sharedLimit, d time.Duration) service {
 
 func wantShares(t *testing.T, got, want service) {
 	t.Helper()
-	t.Log(fmt.Sprintf("%.1f %.1f %.1f %.1f", got["top"]+got[high], got["mid"], got[low], got["all"]))
 	for lane, percent := range want {
 		if math.Abs(got[lane]-percent) > 1 {
 			t.Errorf("lane %s got %.1f%%, want %.0f%% within one point", lane, got[lane], percent)

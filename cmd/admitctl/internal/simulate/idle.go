@@ -37,9 +37,10 @@ func (l *ledger) measure() {
 	}
 	l.idle.now, l.idle.unaskedNow = 0, 0
 	for _, ln := range l.lanes {
-		ln.planned = 0
+		ln.planned = ln.mayKeepFromHigher()
 	}
 	for _, ln := range l.lanes {
+		ln.planned = 0
 		for _, g := range l.run.groups {
 			g.unplanned = 0
 			if g.takesFrom(ln) {
@@ -115,6 +116,21 @@ func (tr *track) mayKeep() int64 {
 	return max(min(due, room)-tr.planned, 0)
 }
 
+// mayKeepFromHigher returns how many slots the engine may be setting aside for the lane's jobs ahead of higher lanes: one
+// if the lane may be owed its min_share.
+func (ln *lane) mayKeepFromHigher() int64 {
+	if ln.policy.MinShare == 0 {
+		return 0
+	}
+	for _, tr := range ln.tracks {
+		tr.planning = planning{}
+		if tr.mayKeep() > 0 {
+			return 1
+		}
+	}
+	return 0
+}
+
 // count fills in the track's due, waiting and away.
 func (tr *track) count() {
 	for i := range tr.lane.contests {
@@ -170,15 +186,15 @@ func (tr *track) tokens() int64 {
 
 // setAside returns the most tokens of the i-th bucket that the engine may have set aside for work that goes before
 // the track's. That covers the first entitled and the first borrowing job of each load, and all due jobs once the
-// bucket may be delaying work (see ledger.scarce).
+// bucket may be delaying work (see ledger.scarce). A lower lane with a min_share may go first with its first jobs.
 func (tr *track) setAside(i int) (n int64) {
 	l := tr.lane.ledger
 	for _, d := range l.loads {
-		jobs := min(d.queued, classes)
+		jobs, below := min(d.queued, classes), d.track.lane.rank > tr.lane.rank
 		switch {
-		case d.stuck || d.track.lane.rank > tr.lane.rank || (d.track == tr && !tr.mixed()):
+		case d.stuck || (below && d.track.lane.policy.MinShare == 0) || (d.track == tr && !tr.mixed()):
 			continue
-		case d.stream.by == nil && l.scarce.has(i):
+		case !below && d.stream.by == nil && l.scarce.has(i):
 			jobs = d.queued
 		}
 		n += jobs * d.charges[i]

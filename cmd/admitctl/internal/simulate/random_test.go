@@ -60,6 +60,8 @@ func TestRandomPolicies(t *testing.T) {
 type generator struct {
 	*rand.Rand
 	lanes []string
+	// leavesTokens means that a lane has leave_tokens, which rules out a min_share from there on.
+	leavesTokens bool
 	// batched are the lanes with batches, whose due entries have no costs.
 	batched map[string]bool
 	// shared means that sidecars may lease the tokens of every bucket.
@@ -168,7 +170,13 @@ func (g *generator) lane(rank, slots int) string {
 	if slots > 0 {
 		text += g.maybe(25, "leave_slots: %d", rank)
 	}
-	return text + g.maybe(25, "leave_tokens: {%s: %d}", pick(g, g.buckets...), 3*rank) + g.maybe(15, "yield: {above: 10, resume: 2}")
+	if leave := g.maybe(25, "leave_tokens: {%s: %d}", pick(g, g.buckets...), 3*rank); leave != "" {
+		text, g.leavesTokens = text+leave, true
+	}
+	if !g.leavesTokens {
+		text += g.maybe(50, "min_share: %d", pick(g, 10, 40))
+	}
+	return text + g.maybe(15, "yield: {above: 10, resume: 2}")
 }
 
 func (g *generator) workload() string {

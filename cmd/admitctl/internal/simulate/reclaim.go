@@ -23,7 +23,7 @@ type entitlementCheck struct {
 	// passed describes the first grant that wrongly overtook entitled work, or is empty.
 	passed string
 	// later counts the grants that must go after entitled work: borrowed grants, and those below the
-	// first lane. borrowed counts only the former.
+	// first lane without a min_share. borrowed counts only the former.
 	later, borrowed int64
 }
 
@@ -121,8 +121,8 @@ func inUnit(amount float64, u admission.FairnessUnit) string {
 }
 
 // checkOrder checks entitled_first for a grant. Entitled work must not be overtaken by a borrowed grant
-// of its lane, or by any grant of a lower lane, that takes what the work may be lacking. Call it before
-// the grant is added to the ledger.
+// of its lane, or by any grant of a lower lane without a min_share, that takes what the work may be lacking. Call it
+// before the grant is added to the ledger.
 func (r *run) checkOrder(g *grant) {
 	s, p := g.job.source, &r.promises
 	l, borrowed := s.lane.ledger, !s.want.entitled() && !g.shared.carries(s.want) // only a tenant's first job in a call takes a slot
@@ -132,11 +132,11 @@ func (r *run) checkOrder(g *grant) {
 	if borrowed {
 		p.borrowed++
 	}
-	if borrowed || s.lane.rank > 0 {
+	if borrowed || (s.lane.rank > 0 && s.lane.policy.MinShare == 0) {
 		p.later++
 	}
 	for _, ln := range l.lanes[:s.lane.rank+1] {
-		if (ln == s.lane && !borrowed) || p.passed != "" {
+		if (ln == s.lane && !borrowed) || (ln != s.lane && s.lane.policy.MinShare > 0) || p.passed != "" {
 			continue
 		}
 		passed := func(q *queue) bool { return q.track.competesWith(s.load.track) && q.present(g) }
