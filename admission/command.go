@@ -80,7 +80,7 @@ type Pause struct {
 	Pool string
 	Kind TargetKind
 	Name string
-	// Tenant is set for TargetGroup and TargetKey.
+	// Tenant is set for TargetGroup, and for TargetKey unless the bucket has AllTenants.
 	Tenant string
 	Resume bool
 	// Value is set for TargetKey, which can only be resumed, and whose Name is the KEY bucket.
@@ -307,8 +307,8 @@ type Release struct {
 	// Bucket is the one that OutcomeThrottled applies to. Empty means the permit's adaptive buckets or, if it has
 	// none, every POOL bucket that it charged, except concurrent ones; see State.throttle.
 	Bucket string
-	// TenantOnly keeps the release from blocking other tenants: it pauses no POOL bucket, and charges none
-	// more than the estimate.
+	// TenantOnly keeps the release from blocking other tenants: it pauses no POOL or all_tenants bucket, and
+	// charges none more than the estimate.
 	TenantOnly bool
 	// Unbilled means that the provider did not bill the call. Window and one_shot buckets are then refunded
 	// in full, except those whose meter is in ActualCosts.

@@ -132,7 +132,7 @@ func bucketLimit(b *limit.Bucket, asked, reserve int64) Limit {
 	holders, _ := b.Holders()
 	return Limit{
 		Name: b.Name(), Scope: b.Scope(), Capacity: b.Capacity(), Used: b.Capacity() - b.Available() + b.Excess(), Asked: asked, Reserve: reserve,
-		Holders: holders, Refundable: b.Reserved(), Money: b.Money(),
+		Holders: holders, Refundable: b.Reserved(), Money: b.Money(), AllTenants: b.AllTenants(),
 	}
 }
 

@@ -66,6 +66,10 @@ func (s *State) creditBucket(op *CreditBucket) *CreditResult {
 
 // checkScope requires exactly the fields that select one bucket, so that a mistake cannot credit a wider one.
 func (op *CreditBucket) checkScope(b *limit.Bucket) *Error {
+	if b.AllTenants() {
+		return &Error{Reason: InvalidField, Field: "bucket", Message: fmt.Sprintf(
+			"%q has all_tenants, so no tenant can be credited in it; raise its capacity in the policy instead", op.Bucket)}
+	}
 	check := func(field, value string, needed bool, kinds string) *Error {
 		switch {
 		case needed && value == "":

@@ -139,7 +139,7 @@ func (s *State) settleBucket(p *permitRow, op *Release, b *limit.Bucket, actual 
 		return
 	}
 	s.noteUse(p.flow, b, actual-b.Charge(), false)
-	if b.Scope() == ScopePool && s.tenantOnly(op) {
+	if b.Shared() && s.tenantOnly(op) {
 		actual = min(actual, b.Charge())
 	}
 	p.flow.lane.countTokens(b, actual-b.Charge())
@@ -169,7 +169,7 @@ func (s *State) observe(p *permitRow, op *Release) (ignored bool) {
 	for name, level := range op.Observed.All() {
 		found := false
 		for b := range s.writeBuckets(t).Charged(limit.AllScopes, &p.Usage, p.generation) {
-			if b.Name() != name || b.Concurrent() || (b.Scope() == ScopePool && s.tenantOnly(op)) {
+			if b.Name() != name || b.Concurrent() || (b.Shared() && s.tenantOnly(op)) {
 				b.Skip()
 				continue
 			}

@@ -24,15 +24,16 @@ const (
 //
 // A name that the permit did not charge pauses nothing, and is reported as ignored. The caller meant one bucket, often one
 // recipient's, so to pause others would stop tenants that it meant to spare. Refusing the release would leave the permit
-// to expire. A release with TenantOnly pauses no POOL bucket; if it names one, that name is ignored too.
+// to expire. A release with TenantOnly pauses no POOL or all_tenants bucket; if it names one, that name is ignored too.
 func (s *State) throttle(ref permitRef, op *Release) (bucketIgnored bool, err *Error) {
 	p, tenantOnly := ref.permit, s.tenantOnly(op)
 	if !s.featureLevel.has(throttleAllBuckets) {
 		return false, s.legacyThrottle(p, op)
 	}
 	found, paused, byKey := s.throttleAdaptive(p, op)
-	meansPool := op.Bucket == "" || p.flow.tenant.pool.buckets.Has(ScopePool, op.Bucket)
-	if !found && (!tenantOnly || !meansPool) {
+	buckets := p.flow.tenant.pool.buckets
+	meansShared := op.Bucket == "" || buckets.Has(ScopePool, op.Bucket) || buckets.HasAllTenants(op.Bucket)
+	if !found && (!tenantOnly || !meansShared) {
 		found, paused = s.pauseCharged(p, op.Bucket, op.RetryAfter)
 		if !found && op.Bucket != "" && !s.featureLevel.has(throttleOnlyNamed) {
 			paused, err = s.legacyThrottleUncharged(ref, op)

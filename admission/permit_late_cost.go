@@ -188,7 +188,7 @@ func (s *State) chargeDifference(t *tenant, scopes limit.Scopes, from *Settlemen
 // chargedIn returns the total that a permit is charged in a COST bucket once the release is applied.
 func (c *counters) chargedIn(b *limit.Bucket, p *permitRow, op *Release) int64 {
 	actual, _ := c.actualIn(b, p, op)
-	if b.Scope() == ScopePool && c.tenantOnly(op) {
+	if b.Shared() && c.tenantOnly(op) {
 		return min(actual, b.Charge())
 	}
 	return actual

@@ -7,6 +7,14 @@ import (
 
 // This file applies an operator's Pause. limit_throttle.go has the pauses that a provider causes.
 
+// RequiredLevel implements GatedOp.
+func (op Pause) RequiredLevel() (FeatureLevel, string) {
+	if op.Kind == TargetKey && op.Tenant == "" {
+		return Level10, "resuming a key without a tenant"
+	}
+	return 0, ""
+}
+
 // pause pauses or resumes a tenant, a lane, a POOL bucket or a group, or resumes a key.
 func (s *State) pause(op Pause) *PauseResult {
 	p := s.pools.byName(op.Pool)
@@ -25,6 +33,9 @@ func (s *State) pause(op Pause) *PauseResult {
 			return &PauseResult{}
 		}
 	case TargetKey:
+		if op.Tenant == "" && p.buckets.Has(ScopeKey, op.Name) && !p.buckets.HasAllTenants(op.Name) {
+			return &PauseResult{Err: &Error{Reason: InvalidField, Field: "key.tenant", Message: "is required, since bucket " + op.Name + " does not have all_tenants"}}
+		}
 		if op.Resume && s.resumeKey(p.tenant(op.Tenant), op.Name, op.Value) {
 			return &PauseResult{}
 		}

@@ -63,7 +63,7 @@ func (s *Shed) Cause(buckets []TakeLevel) (Limit, LimitKind) {
 		if kind == KindOther && (s.Reason == Paused || s.Reason == Blocked || s.Reason == Duplicate) {
 			return math.MaxInt
 		}
-		if l.Scope == ScopeTenant || l.Scope == ScopeKey {
+		if l.Scope == ScopeTenant || (l.Scope == ScopeKey && !l.AllTenants) {
 			return 2*int(kind) + 1
 		}
 		return 2 * int(kind)

@@ -29,7 +29,9 @@ type TakeLevel struct {
 	NoRoom bool
 	// Money means that the amounts are millionths of a currency unit.
 	Money bool
-	Kind  LimitKind
+	// AllTenants marks a KEY bucket whose values all tenants share.
+	AllTenants bool
+	Kind       LimitKind
 	// Window is the period over which the bucket allows Capacity tokens, or 0 if there is none.
 	Window time.Duration
 	// NextIn is the time until the next token is available. It is set only if Left is 0 and the time is less than
@@ -65,7 +67,7 @@ func (s *State) TakeLevels(at Instant, op *Take) [][]TakeLevel {
 // level returns a bucket's status for the tenant in a lane.
 func (t *tenant) level(l *lane, b *limit.Bucket, at Instant) TakeLevel {
 	n := b.Numbers()
-	v := TakeLevel{Bucket: b.Name(), Scope: b.Scope(), Capacity: b.Capacity(), Refill: b.Rate(), Period: n.Period, Money: b.Money()}
+	v := TakeLevel{Bucket: b.Name(), Scope: b.Scope(), Capacity: b.Capacity(), Refill: b.Rate(), Period: n.Period, Money: b.Money(), AllTenants: b.AllTenants()}
 	if !n.Blocked && !b.Paused() {
 		v.Left = max(b.Available()-t.displayedReserve(l, b), 0)
 	}

@@ -20,10 +20,11 @@ type Reservation struct {
 	Before bool
 	// MinShare is the min_share of Lane if the work is ahead of a higher lane because its own is owed that share. Otherwise it is 0.
 	MinShare int64
-	// Limit and Scope name the bucket or the cap, and Amount is how much of it is set aside.
-	Limit  string
-	Scope  Scope
-	Amount int64
+	// Limit, Scope and AllTenants name the bucket or the cap, and Amount is how much of it is set aside.
+	Limit      string
+	Scope      Scope
+	AllTenants bool
+	Amount     int64
 }
 
 // explain runs the check for the work at a source's position, and returns what is set aside ahead of it.
@@ -136,7 +137,7 @@ func (c *limitCheck) describeHead(h *head, ahead *setAsides, in limit.Mask) *Res
 // cap, and l.Asked is how many tokens or slots are set aside in it. tokensAt is when the waiter or job will have its
 // tokens, or Never.
 func (c *limitCheck) describeAside(f *flow, u *limit.Usage, l Limit, tokensAt Instant) *Reservation {
-	r := &Reservation{Tenant: f.tenant.id, Lane: f.lane.name, Cost: u.Cost, Limit: l.Name, Scope: l.Scope, Amount: l.Asked}
+	r := &Reservation{Tenant: f.tenant.id, Lane: f.lane.name, Cost: u.Cost, Limit: l.Name, Scope: l.Scope, AllTenants: l.AllTenants, Amount: l.Asked}
 	if tokensAt > c.now {
 		r.TokensIn = untilMillis(c.now, tokensAt)
 	}

@@ -117,6 +117,8 @@ type Limit struct {
 	Refundable int64
 	// Money means that the amounts are millionths of a currency unit.
 	Money bool
+	// AllTenants marks a KEY bucket whose values all tenants share.
+	AllTenants bool
 }
 
 // full reports whether the limit has no room for Asked.

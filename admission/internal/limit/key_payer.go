@@ -1,6 +1,9 @@
 package limit
 
-import "github.com/admitd/admit/admission/internal/collection"
+import (
+	"github.com/admitd/admit/admission/internal/collection"
+	"github.com/admitd/admit/admission/internal/policy"
+)
 
 // The rows of an all_tenants bucket belong to no tenant. Each still counts for the tenant that added it, its payer, so
 // that no tenant can fill limits.keys or the memory for the others.
@@ -12,6 +15,15 @@ func keyPayerLess(a, b keyPayer) bool { return a.name < b.name }
 
 // AllTenants reports whether this is a KEY bucket whose values all tenants share.
 func (b *Bucket) AllTenants() bool { return b.spec.allTenants }
+
+// Shared reports whether all tenants use the same tokens: those of a POOL bucket, or of a value with AllTenants.
+func (b *Bucket) Shared() bool { return b.spec.scope == policy.ScopePool || b.spec.allTenants }
+
+// HasAllTenants reports whether the set has a KEY bucket of that name whose values all tenants share.
+func (s *Set) HasAllTenants(name string) bool {
+	b := specNamed(s.keyed, name)
+	return b != nil && b.allTenants
+}
 
 // rowName returns the name of the row that a tenant uses for a value.
 func (s *spec) rowName(tenant, value string) string {

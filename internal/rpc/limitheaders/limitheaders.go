@@ -126,5 +126,5 @@ func WholeSeconds(d time.Duration) string {
 
 // Shared reports whether all tenants share a limit of that scope.
 func Shared(s admitv1.Limit_Scope) bool {
-	return s == admitv1.Limit_SCOPE_POOL || s == admitv1.Limit_SCOPE_LANE
+	return s == admitv1.Limit_SCOPE_POOL || s == admitv1.Limit_SCOPE_LANE || s == admitv1.Limit_SCOPE_KEY_ALL_TENANTS
 }

@@ -6,7 +6,7 @@ import { because, count, howOften, number, plural, reason, short, span } from ".
 import { clears } from "./clears.js";
 import { inPool } from "./route.js";
 import { tenantLink } from "./shares.js";
-import { ahead, limitTable } from "./limits.js";
+import { ahead, limitTable, owed } from "./limits.js";
 import { cancelButton, pauseButton, revokeWorkerButton, runNowButton } from "./actions.js";
 import { finishedFacts, logsLink, notRecorded, outcomeTag, readFinished } from "./finished.js";
 import { failureCode, jobButtons, jobLink, jobTable, outcome, stateOf, stateTag, text, time } from "./rows.js";
@@ -65,7 +65,7 @@ function status(why, entry) {
   // With jobs ahead, omit when the limit clears: it serves those jobs first, so that is not when this job starts.
   const behind = number(why.entry.ahead) > 0;
   return [group, why.shed ? [h("b", {}, reason(why.shed.reason)), `: ${because(why.shed.reason)} `, !behind && `${clears(why)} `] : "Due, and no limit holds it back: it waits for a worker to ask. ",
-    behind && `${plural(why.entry.ahead, "job")} of this tenant ahead of it. `, ahead(why)];
+    behind && `${plural(why.entry.ahead, "job")} of this tenant ahead of it. `, owed(why), ahead(why)];
 }
 
 const throttled = (entry) => number(entry.throttles) > 0 && h("p", { class: "throttles warn" },

@@ -26,9 +26,11 @@ export function waits(pool, seen) {
 }
 
 export function lanes(pool, seen) {
+  const minShares = new Map(seen.policies?.get(pool.pool)?.lanes?.map((l) => [l.name, number(l.min_share)]));
   return part("lanes", "Lanes", `highest priority first; history of the last ${seen.period.name} from this node`,
     h("ul", { class: "lanes" }, (pool.lanes ?? []).map((l) => h("li", { "data-key": l.lane, "data-lane": l.lane },
       h("div", { class: "lane-name" }, h("strong", {}, l.lane),
+        minShares.get(l.lane) > 0 && h("span", { class: "tag" }, `minimum share ${minShares.get(l.lane)}%`),
         l.paused && h("span", { class: "tag bad" }, "paused"),
         l.yielding && h("span", { class: "tag warn" }, "yielding"),
         l.draining && h("span", { class: "tag warn" }, "draining"),

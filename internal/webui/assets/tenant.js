@@ -7,7 +7,7 @@ import { counts, periods } from "./traffic.js";
 import { mainReason } from "./shares.js";
 import { gauge } from "./quota.js";
 import { go, here, inPool } from "./route.js";
-import { ahead, limitTable } from "./limits.js";
+import { ahead, limitTable, owed } from "./limits.js";
 import { pauseButton } from "./actions.js";
 import { deleteButton } from "./delete.js";
 import { creditButton, enrolButton, settingsPart } from "./settings.js";
@@ -134,6 +134,6 @@ function explained(e) {
   return h("section", { "data-key": "why " + id, "data-why": id, class: "why" },
     h("h3", {}, "Lane ", e.lane, e.category ? ", category " + e.category : e.categories && ", other categories", held ? h("span", { class: "tag warn" }, held) : isCurrent() && h("span", { class: "tag good" }, "available")),
     e.paused_group && h("p", {}, "Due jobs of group ", h("b", {}, text(e.paused_group)), " wait until it is resumed."),
-    h("p", {}, subject, shed ? ` is blocked. ${because(shed.reason)} ${clears(e)}` : free, " ", ahead(e)),
+    h("p", {}, subject, shed ? ` is blocked. ${because(shed.reason)} ${clears(e)}` : free, " ", owed(e), ahead(e)),
     limitTable("Limits in lane " + id, e));
 }

@@ -1047,8 +1047,8 @@ type ReleaseRequest struct {
 	// means HIT. INVALID_ARGUMENT with any other outcome.
 	Result Finding `protobuf:"varint,6,opt,name=result,proto3,enum=admit.v1.Finding" json:"result,omitempty"`
 	// Keep this release from holding up other tenants: THROTTLED pauses no POOL bucket, and actual_cost charges no POOL
-	// bucket more than the estimate. A throttled job is delayed instead. The server sets this for a worker credential
-	// that is not allowed to affect POOL buckets.
+	// bucket more than the estimate. A throttled job is delayed instead. A bucket with all_tenants counts as a POOL
+	// bucket here. The server sets this for a worker credential that is not allowed to affect POOL buckets.
 	TenantOnly bool `protobuf:"varint,7,opt,name=tenant_only,json=tenantOnly,proto3" json:"tenant_only,omitempty"`
 	// Actual costs by meter, each 0 to 2^53; at most 32. They settle the buckets with that meter as actual_cost does.
 	// A meter that is left out keeps its estimate, unless NOT_STARTED or THROTTLED refunds it. Its buckets are settled by
@@ -1057,7 +1057,7 @@ type ReleaseRequest struct {
 	ActualCosts map[string]int64 `protobuf:"bytes,8,rep,name=actual_costs,json=actualCosts,proto3" json:"actual_costs,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"varint,2,opt,name=value"`
 	// Tokens that the provider reported as left, by bucket name, each 0 to 2^53; at most 32. Each bucket is lowered to at
 	// most that level, and never raised. A bucket that the permit did not charge is ignored (see bucket_ignored), and so
-	// are a concurrent bucket and, with tenant_only, a POOL bucket. Each amount is taken to describe the time of the
+	// are a concurrent bucket and, with tenant_only, a POOL or all_tenants bucket. Each amount is taken to describe the time of the
 	// grant: the refill since then is added to it, and it is ignored if the bucket's window has ended.
 	Observed map[string]int64 `protobuf:"bytes,9,rep,name=observed,proto3" json:"observed,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"varint,2,opt,name=value"`
 	// The call reached the provider, which does not bill it, such as a 400 or a 500. Every window and one_shot bucket

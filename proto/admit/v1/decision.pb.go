@@ -93,6 +93,8 @@ const (
 	Limit_SCOPE_LANE Limit_Scope = 3
 	// One value of a key, within the request's tenant.
 	Limit_SCOPE_KEY Limit_Scope = 4
+	// One value of a key, for all tenants together; see Bucket.all_tenants.
+	Limit_SCOPE_KEY_ALL_TENANTS Limit_Scope = 5
 )
 
 // Enum value maps for Limit_Scope.
@@ -103,13 +105,15 @@ var (
 		2: "SCOPE_TENANT",
 		3: "SCOPE_LANE",
 		4: "SCOPE_KEY",
+		5: "SCOPE_KEY_ALL_TENANTS",
 	}
 	Limit_Scope_value = map[string]int32{
-		"SCOPE_UNSPECIFIED": 0,
-		"SCOPE_POOL":        1,
-		"SCOPE_TENANT":      2,
-		"SCOPE_LANE":        3,
-		"SCOPE_KEY":         4,
+		"SCOPE_UNSPECIFIED":     0,
+		"SCOPE_POOL":            1,
+		"SCOPE_TENANT":          2,
+		"SCOPE_LANE":            3,
+		"SCOPE_KEY":             4,
+		"SCOPE_KEY_ALL_TENANTS": 5,
 	}
 )
 
@@ -670,8 +674,8 @@ func (x *BucketLimit) GetNextIn() *durationpb.Duration {
 	return nil
 }
 
-// Limit describes a limit that blocks a request. A tenant-scoped credential sees a blocking POOL or
-// LANE limit as full, with no holders and nothing refundable.
+// Limit describes a limit that blocks a request. A tenant-scoped credential sees a blocking POOL, LANE or
+// KEY_ALL_TENANTS limit as full, with no holders and nothing refundable.
 type Limit struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// A bucket name, or the name of another limit, such as:
@@ -928,7 +932,7 @@ const file_admit_v1_decision_proto_rawDesc = "" +
 	"\x04kind\x18\b \x01(\x0e2\x13.admit.v1.LimitKindR\x04kind\x121\n" +
 	"\x06window\x18\t \x01(\v2\x19.google.protobuf.DurationR\x06window\x122\n" +
 	"\anext_in\x18\n" +
-	" \x01(\v2\x19.google.protobuf.DurationR\x06nextIn\"\x95\x03\n" +
+	" \x01(\v2\x19.google.protobuf.DurationR\x06nextIn\"\xb0\x03\n" +
 	"\x05Limit\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12+\n" +
 	"\x05scope\x18\x02 \x01(\x0e2\x15.admit.v1.Limit.ScopeR\x05scope\x12\x1a\n" +
@@ -943,7 +947,7 @@ const file_admit_v1_decision_proto_rawDesc = "" +
 	"refundable\x18\t \x01(\x03R\n" +
 	"refundable\x12\x14\n" +
 	"\x05money\x18\n" +
-	" \x01(\bR\x05money\"_\n" +
+	" \x01(\bR\x05money\"z\n" +
 	"\x05Scope\x12\x15\n" +
 	"\x11SCOPE_UNSPECIFIED\x10\x00\x12\x0e\n" +
 	"\n" +
@@ -951,7 +955,8 @@ const file_admit_v1_decision_proto_rawDesc = "" +
 	"\fSCOPE_TENANT\x10\x02\x12\x0e\n" +
 	"\n" +
 	"SCOPE_LANE\x10\x03\x12\r\n" +
-	"\tSCOPE_KEY\x10\x04\"S\n" +
+	"\tSCOPE_KEY\x10\x04\x12\x19\n" +
+	"\x15SCOPE_KEY_ALL_TENANTS\x10\x05\"S\n" +
 	"\tItemError\x12\x16\n" +
 	"\x06reason\x18\x01 \x01(\tR\x06reason\x12\x18\n" +
 	"\amessage\x18\x02 \x01(\tR\amessage\x12\x14\n" +

@@ -771,7 +771,9 @@ type TokenReservation struct {
 	// Whose limit that is.
 	Scope Limit_Scope `protobuf:"varint,7,opt,name=scope,proto3,enum=admit.v1.Limit_Scope" json:"scope,omitempty"`
 	// The tokens or slots that are set aside.
-	Amount        int64 `protobuf:"varint,8,opt,name=amount,proto3" json:"amount,omitempty"`
+	Amount int64 `protobuf:"varint,8,opt,name=amount,proto3" json:"amount,omitempty"`
+	// If the work goes before a higher lane because its own lane is owed its min_share: that share, in percent.
+	MinShare      int64 `protobuf:"varint,9,opt,name=min_share,json=minShare,proto3" json:"min_share,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -858,6 +860,13 @@ func (x *TokenReservation) GetScope() Limit_Scope {
 func (x *TokenReservation) GetAmount() int64 {
 	if x != nil {
 		return x.Amount
+	}
+	return 0
+}
+
+func (x *TokenReservation) GetMinShare() int64 {
+	if x != nil {
+		return x.MinShare
 	}
 	return 0
 }
@@ -1129,7 +1138,7 @@ const file_admit_v1_explanation_proto_rawDesc = "" +
 	"\x06tenant\x18\x01 \x01(\tR\x06tenant\x12\x1a\n" +
 	"\bentitled\x18\x02 \x01(\bR\bentitled\x12\x10\n" +
 	"\x03due\x18\x03 \x01(\x03R\x03due\x12\x18\n" +
-	"\awaiting\x18\x04 \x01(\x03R\awaiting\"\xfd\x01\n" +
+	"\awaiting\x18\x04 \x01(\x03R\awaiting\"\x9a\x02\n" +
 	"\x10TokenReservation\x12\x16\n" +
 	"\x06tenant\x18\x01 \x01(\tR\x06tenant\x12\x12\n" +
 	"\x04lane\x18\x02 \x01(\tR\x04lane\x12\x12\n" +
@@ -1138,7 +1147,8 @@ const file_admit_v1_explanation_proto_rawDesc = "" +
 	"\x06before\x18\x05 \x01(\bR\x06before\x12\x14\n" +
 	"\x05limit\x18\x06 \x01(\tR\x05limit\x12+\n" +
 	"\x05scope\x18\a \x01(\x0e2\x15.admit.v1.Limit.ScopeR\x05scope\x12\x16\n" +
-	"\x06amount\x18\b \x01(\x03R\x06amount\"\xdc\x01\n" +
+	"\x06amount\x18\b \x01(\x03R\x06amount\x12\x1b\n" +
+	"\tmin_share\x18\t \x01(\x03R\bminShare\"\xdc\x01\n" +
 	"\rEntryStanding\x12%\n" +
 	"\x05entry\x18\x01 \x01(\v2\x0f.admit.v1.EntryR\x05entry\x120\n" +
 	"\x06due_in\x18\x02 \x01(\v2\x19.google.protobuf.DurationR\x05dueIn\x12\x14\n" +

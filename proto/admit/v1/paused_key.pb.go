@@ -27,7 +27,7 @@ type KeyTarget struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The KEY bucket. Required.
 	Bucket string `protobuf:"bytes,1,opt,name=bucket,proto3" json:"bucket,omitempty"`
-	// The tenant. Required.
+	// The tenant. Required, unless the bucket has all_tenants.
 	Tenant string `protobuf:"bytes,2,opt,name=tenant,proto3" json:"tenant,omitempty"`
 	// The value of the bucket's key. Required.
 	Value         string `protobuf:"bytes,3,opt,name=value,proto3" json:"value,omitempty"`
@@ -92,7 +92,7 @@ type PausedKey struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The KEY bucket.
 	Bucket string `protobuf:"bytes,1,opt,name=bucket,proto3" json:"bucket,omitempty"`
-	// The tenant.
+	// The tenant. Empty if the bucket has all_tenants.
 	Tenant string `protobuf:"bytes,2,opt,name=tenant,proto3" json:"tenant,omitempty"`
 	// The name of the request key.
 	Key string `protobuf:"bytes,3,opt,name=key,proto3" json:"key,omitempty"`
@@ -174,7 +174,7 @@ type ListPausedKeysRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The pool. Required.
 	Pool string `protobuf:"bytes,1,opt,name=pool,proto3" json:"pool,omitempty"`
-	// Filter by tenant. Empty means all.
+	// Filter by tenant, which leaves out the buckets with all_tenants. Empty means all.
 	Tenant string `protobuf:"bytes,2,opt,name=tenant,proto3" json:"tenant,omitempty"`
 	// Maximum keys to return, 1 to 1000. 0 means 100.
 	PageSize int32 `protobuf:"varint,3,opt,name=page_size,json=pageSize,proto3" json:"page_size,omitempty"`

@@ -1095,7 +1095,8 @@ type Bucket struct {
 	// `refill` in currency units, as `money` is for `capacity`.
 	RefillMoney string `protobuf:"bytes,19,opt,name=refill_money,json=refillMoney,proto3" json:"refill_money,omitempty"`
 	// With scope KEY: each value has one bucket for all tenants, such as a limit for each host that you crawl.
-	// Not with `window`, `adaptive`, an Envoy rule, or an override for a tenant or plan.
+	// Not with `window`, `adaptive`, an Envoy rule, or an override for a tenant or plan. A concurrent bucket must
+	// charge PERMIT. All such buckets that apply to one category must have the same `key`.
 	AllTenants    bool `protobuf:"varint,20,opt,name=all_tenants,json=allTenants,proto3" json:"all_tenants,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache

@@ -1607,7 +1607,7 @@ type ResetBucketRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The pool. Required.
 	Pool string `protobuf:"bytes,1,opt,name=pool,proto3" json:"pool,omitempty"`
-	// The bucket's name. Required.
+	// The bucket's name. Required; not a bucket with all_tenants.
 	Bucket string `protobuf:"bytes,2,opt,name=bucket,proto3" json:"bucket,omitempty"`
 	// The tenant. Required for a TENANT or KEY bucket, and empty for a POOL bucket.
 	Tenant string `protobuf:"bytes,3,opt,name=tenant,proto3" json:"tenant,omitempty"`
@@ -1763,7 +1763,7 @@ type CreditBucketRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The pool. Required.
 	Pool string `protobuf:"bytes,1,opt,name=pool,proto3" json:"pool,omitempty"`
-	// The bucket's name. Required.
+	// The bucket's name. Required; not a bucket with all_tenants.
 	Bucket string `protobuf:"bytes,2,opt,name=bucket,proto3" json:"bucket,omitempty"`
 	// The tenant. Required for a TENANT or KEY bucket, and empty for a POOL bucket.
 	Tenant string `protobuf:"bytes,3,opt,name=tenant,proto3" json:"tenant,omitempty"`

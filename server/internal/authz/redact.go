@@ -7,6 +7,7 @@ import (
 	"google.golang.org/protobuf/types/known/durationpb"
 
 	"github.com/admitd/admit/internal/auth/access"
+	"github.com/admitd/admit/internal/rpc/limitheaders"
 	admitv1 "github.com/admitd/admit/proto/admit/v1"
 	admitv1alpha1 "github.com/admitd/admit/proto/admit/v1alpha1"
 )
@@ -175,11 +176,11 @@ func (v tenantView) explanation(e *admitv1.Explanation) {
 		e.Line = &admitv1.LinePosition{Own: e.Line.Own}
 	}
 	if r := e.GetReservation(); r != nil && !access.Scope(v).Allows(r.Tenant) {
-		e.Reservation = &admitv1.TokenReservation{Before: r.Before}
+		e.Reservation = &admitv1.TokenReservation{Before: r.Before, MinShare: r.MinShare}
 	}
 }
 
-// hideUsage makes each blocking pool or lane limit appear full, to hide how much other
+// hideUsage makes each blocking shared limit appear full, to hide how much other
 // tenants use. It also hides when their permits expire.
 func hideUsage(shed *admitv1.Shed) {
 	// POOL_RATE is checked too, because a shed names no limit if the cause is share.max, the cap on leased tokens.
@@ -196,10 +197,8 @@ func hideUsage(shed *admitv1.Shed) {
 	}
 }
 
-func shared(l *admitv1.Limit) bool {
-	return l.GetScope() == admitv1.Limit_SCOPE_POOL || l.GetScope() == admitv1.Limit_SCOPE_LANE
-}
+func shared(l *admitv1.Limit) bool { return limitheaders.Shared(l.GetScope()) }
 
 func ownBuckets(all []*admitv1.BucketLimit) []*admitv1.BucketLimit {
-	return slices.DeleteFunc(all, func(l *admitv1.BucketLimit) bool { return l.GetScope() == admitv1.Limit_SCOPE_POOL })
+	return slices.DeleteFunc(all, func(l *admitv1.BucketLimit) bool { return limitheaders.Shared(l.GetScope()) })
 }

@@ -21,6 +21,7 @@ func TestSharedLimitsHideWhenLeasesEnd(t *testing.T) {
 		"own limit":    {worker, &admitv1.Shed{Blocking: []*admitv1.Limit{own}}, false},
 		"own and pool": {worker, &admitv1.Shed{Blocking: []*admitv1.Limit{own, pool}}, true},
 		"lane limit":   {worker, &admitv1.Shed{Blocking: []*admitv1.Limit{{Scope: admitv1.Limit_SCOPE_LANE}}}, true},
+		"all_tenants":  {worker, &admitv1.Shed{Blocking: []*admitv1.Limit{{Scope: admitv1.Limit_SCOPE_KEY_ALL_TENANTS}}}, true},
 		"share.max":    {worker, &admitv1.Shed{Reason: admitv1.Reason_REASON_POOL_RATE}, true},
 		"dispatcher":   {&access.Permissions{Role: access.Dispatcher}, &admitv1.Shed{Blocking: []*admitv1.Limit{pool}}, false},
 	} {

@@ -62,7 +62,7 @@ func readResumeKey(pool string, key *admitv1.KeyTarget) (admission.Pause, error)
 	}
 	op := admission.Pause{
 		Pool: c.name("pool", pool), Kind: admission.TargetKey, Resume: true,
-		Name: c.name("key.bucket", key.GetBucket()), Tenant: c.identity("key.tenant", key.GetTenant()), Value: key.GetValue(),
+		Name: c.name("key.bucket", key.GetBucket()), Tenant: c.optional(c.identity, "key.tenant", key.GetTenant()), Value: key.GetValue(),
 	}
 	return op, c.Err()
 }

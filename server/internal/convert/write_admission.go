@@ -126,7 +126,7 @@ func writeShed(s *admission.Shed) *admitv1.Shed {
 func writeLimit(l admission.Limit) *admitv1.Limit {
 	return &admitv1.Limit{
 		Name:       l.Name,
-		Scope:      scopes[l.Scope],
+		Scope:      writeScope(l.Scope, l.AllTenants),
 		Capacity:   l.Capacity,
 		Used:       l.Used,
 		Asked:      l.Asked,
@@ -136,6 +136,13 @@ func writeLimit(l admission.Limit) *admitv1.Limit {
 		Refundable: l.Refundable,
 		Money:      l.Money,
 	}
+}
+
+func writeScope(scope admission.Scope, allTenants bool) admitv1.Limit_Scope {
+	if allTenants {
+		return admitv1.Limit_SCOPE_KEY_ALL_TENANTS
+	}
+	return scopes[scope]
 }
 
 var scopes = map[admission.Scope]admitv1.Limit_Scope{

@@ -41,7 +41,7 @@ func WriteExplanation(e *admission.Explanation) *admitv1.Explanation {
 	if r := e.Reserved; r != nil {
 		out.Reservation = &admitv1.TokenReservation{
 			Tenant: r.Tenant, Lane: r.Lane, Cost: r.Cost, TokensIn: Given(r.TokensIn), Before: r.Before,
-			Limit: r.Limit, Scope: scopes[r.Scope], Amount: r.Amount,
+			Limit: r.Limit, Scope: writeScope(r.Scope, r.AllTenants), Amount: r.Amount, MinShare: r.MinShare,
 		}
 	}
 	if e.Job != nil {

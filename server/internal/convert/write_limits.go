@@ -20,7 +20,7 @@ var limitKinds = []admitv1.LimitKind{
 func writeBucketLimits(levels []admission.TakeLevel) (out []*admitv1.BucketLimit) {
 	for _, l := range levels {
 		b := &admitv1.BucketLimit{
-			Bucket: l.Bucket, Scope: scopes[l.Scope], Capacity: l.Capacity, Remaining: l.Left, FullIn: Given(l.FullIn), Money: l.Money,
+			Bucket: l.Bucket, Scope: writeScope(l.Scope, l.AllTenants), Capacity: l.Capacity, Remaining: l.Left, FullIn: Given(l.FullIn), Money: l.Money,
 			Refundable: l.Refundable, Kind: limitKinds[l.Kind],
 		}
 		if l.Window > 0 {
@@ -37,7 +37,7 @@ func writeBucketLimits(levels []admission.TakeLevel) (out []*admitv1.BucketLimit
 func writeDenial(shed *admission.Shed, levels []admission.TakeLevel) *admitv1.Denial {
 	cause, kind := shed.Cause(levels)
 	return &admitv1.Denial{
-		Limit: cause.Name, Kind: limitKinds[kind], Scope: scopes[cause.Scope], ResetsIn: Given(cause.RetryAfter),
+		Limit: cause.Name, Kind: limitKinds[kind], Scope: writeScope(cause.Scope, cause.AllTenants), ResetsIn: Given(cause.RetryAfter),
 		Buckets: writeBucketLimits(levels),
 	}
 }

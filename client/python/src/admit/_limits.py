@@ -10,7 +10,7 @@ from .v1.decision_pb2 import Limit
 
 Headers = list[tuple[str, str]]
 
-SHARED_SCOPES = (Limit.SCOPE_POOL, Limit.SCOPE_LANE)
+SHARED_SCOPES = (Limit.SCOPE_POOL, Limit.SCOPE_LANE, Limit.SCOPE_KEY_ALL_TENANTS)
 _SCOPES = {number: name.removeprefix("SCOPE_") for name, number in Limit.Scope.items()}
 _MAX_FIELD_INTEGER = 999_999_999_999_999  # in an HTTP structured field
 

@@ -22,7 +22,7 @@ export interface Denied {
 
 const kinds = { RATE: 'rate', QUOTA: 'quota', CONCURRENCY: 'concurrency', UNSPECIFIED: 'other' } as const;
 
-export const isShared = (scope?: LimitScope): boolean => scope === 'POOL' || scope === 'LANE';
+export const isShared = (scope?: LimitScope): boolean => scope === 'POOL' || scope === 'LANE' || scope === 'KEY_ALL_TENANTS';
 
 export function explain({ denial }: Denied): Refusal {
   return { limit: denial?.limit ?? '', kind: kinds[denial?.kind ?? 'UNSPECIFIED'], shared: isShared(denial?.scope), resetsInMs: denial?.resetsInMs };

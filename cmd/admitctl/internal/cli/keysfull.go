@@ -25,11 +25,16 @@ func KeysFull(s *admitv1.Shed) bool {
 	return slices.ContainsFunc(s.GetBlocking(), func(l *admitv1.Limit) bool { return l.GetName() == keysLimit })
 }
 
+// IsKeyBucket reports whether a limit is a KEY bucket, with or without all_tenants.
+func IsKeyBucket(l *admitv1.Limit) bool {
+	return l.GetScope() == admitv1.Limit_SCOPE_KEY || l.GetScope() == admitv1.Limit_SCOPE_KEY_ALL_TENANTS
+}
+
 // FullBuckets returns the names of the KEY buckets in which limits.keys leaves no room for a request's value.
 // limits is from an Explain response, which lists limits.keys directly after each such bucket.
 func FullBuckets(limits []*admitv1.ConsultedLimit) (names []string) {
 	for i := 1; i < len(limits); i++ {
-		if before := limits[i-1].GetLimit(); limits[i].GetLimit().GetName() == keysLimit && before.GetScope() == admitv1.Limit_SCOPE_KEY {
+		if before := limits[i-1].GetLimit(); limits[i].GetLimit().GetName() == keysLimit && IsKeyBucket(before) {
 			names = append(names, before.GetName())
 		}
 	}

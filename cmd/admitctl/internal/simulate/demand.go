@@ -71,6 +71,9 @@ func (d *demand) asks(j *job) (h holder, n int64) {
 		h.tenant = j.source.want.tenant.id
 		h.key, _ = j.keys.Get(d.bucket.Key)
 	}
+	if d.bucket.AllTenants {
+		h.tenant = ""
+	}
 	if d.slots && d.allowed(j) == 0 {
 		return h, 0
 	}
@@ -143,7 +146,7 @@ func (d *demand) add(j *job, h holder, n int64, allowed func() int64) {
 	if now.ratio() > d.peak.ratio() {
 		d.peak, d.busiest = now, h
 	}
-	if d.bucket.Scope != admission.ScopePool {
+	if d.bucket.Scope != admission.ScopePool && !d.bucket.AllTenants {
 		j.source.want.tenant.peak.raise(now)
 	}
 	d.holders.add(h, c.asked, 0)

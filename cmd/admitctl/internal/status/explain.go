@@ -195,6 +195,9 @@ func reservationText(w io.Writer, r *admitv1.TokenReservation) {
 	if r.GetTokensIn().AsDuration() > 0 {
 		fmt.Fprint(w, ", available in ", cli.Rough(r.GetTokensIn()))
 	}
+	if r.GetMinShare() > 0 {
+		fmt.Fprintf(w, "; its lane is owed its min_share of %d%%", r.GetMinShare())
+	}
 	if !r.GetBefore() {
 		fmt.Fprint(w, "; not ahead of this work")
 	}

@@ -68,7 +68,7 @@ func waitsForText(w io.Writer, s *admitv1.EntryStanding, shed *admitv1.Shed) {
 			fmt.Fprintln(w, "waits for: another run of this key, which has not ended")
 		case l.GetName() == "lock_key":
 			fmt.Fprintf(w, "waits for: lock %s\n", e.GetLockKey())
-		case l.GetScope() == admitv1.Limit_SCOPE_KEY:
+		case cli.IsKeyBucket(l):
 			fmt.Fprintf(w, "waits for: KEY bucket %s, with keys %s\n", l.GetName(), cli.Escape(cli.AmountsText(e.GetKeys())))
 		}
 	}

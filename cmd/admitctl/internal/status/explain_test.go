@@ -20,6 +20,7 @@ func TestExplainOtherTenants(t *testing.T) {
 			Line:        &admitv1.LinePosition{Waiting: 2, First: []*admitv1.TenantAhead{{Tenant: "a"}, {Tenant: "b"}}},
 			Reservation: &admitv1.TokenReservation{Tenant: "a", Lane: "bulk", Cost: 5, Before: true},
 		},
+		"tokens reserved by: another tenant; its lane is owed its min_share of 10%\n": {Reservation: &admitv1.TokenReservation{Before: true, MinShare: 10}},
 		"800 of tpm (POOL) reserved by: a in lane bulk, available in 3s; not ahead of this work\n": {
 			Reservation: &admitv1.TokenReservation{
 				Tenant: "a", Lane: "bulk", Cost: 1, TokensIn: durationpb.New(3 * time.Second), Limit: "tpm", Scope: admitv1.Limit_SCOPE_POOL, Amount: 800,

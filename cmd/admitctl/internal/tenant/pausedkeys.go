@@ -1,6 +1,7 @@
 package tenant
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"io"
@@ -36,7 +37,7 @@ gets one probe at a time. "admitctl bucket resume" ends a pause.`,
 func pausedKeyTable(w io.Writer, list *admitv1.ListPausedKeysResponse) {
 	cli.Table(w, "BUCKET TENANT KEY REASON NEXT-CALL", func(row func(...any)) {
 		for _, k := range list.GetKeys() {
-			row(k.GetBucket(), k.GetTenant(), k.GetValue(), cli.KeyPauseReason(k.GetPause()), cli.NextCall(k.GetPause()))
+			row(k.GetBucket(), cmp.Or(k.GetTenant(), "(all)"), k.GetValue(), cli.KeyPauseReason(k.GetPause()), cli.NextCall(k.GetPause()))
 		}
 	})
 	if list.GetNextPageToken() != "" {
@@ -47,19 +48,23 @@ func pausedKeyTable(w io.Writer, list *admitv1.ListPausedKeysResponse) {
 // addKeyFlags lets "bucket resume" name one value of a KEY bucket.
 func (a *app) addKeyFlags(resume *cobra.Command) {
 	key, whole := &admitv1.KeyTarget{}, resume.RunE
-	resume.Flags().StringVar(&key.Tenant, "tenant", "", "tenant of a KEY bucket")
+	resume.Flags().StringVar(&key.Tenant, "tenant", "", "tenant of a KEY bucket, unless that has all_tenants")
 	resume.Flags().StringVar(&key.Value, "key", "", "value of a KEY bucket's key")
 	resume.Long += "\n\nWith --tenant and --key, resume one value of a KEY bucket and clear its backoff.\nJobs that wait for their own retry keep their due times."
 	one := a.Calls(func(ctx context.Context, c *client.Client, _ *cobra.Command, args []string) error {
 		key.Bucket = args[1]
-		if key.Tenant == "" || key.Value == "" {
-			return &cli.UsageError{Problem: `expected both --tenant and --key; a TENANT bucket resumes with "admitctl tenant resume"`}
+		if key.Value == "" {
+			return &cli.UsageError{Problem: `expected --key with --tenant; a TENANT bucket resumes with "admitctl tenant resume"`}
 		}
 		resp, err := c.Policy().Resume(ctx, &admitv1.ResumeRequest{Pool: args[0], Target: &admitv1.ResumeRequest_Key{Key: key}})
 		if err != nil {
 			return err
 		}
-		a.Say("key %s of tenant %s in bucket %s of pool %s resumed", key.Value, key.Tenant, key.Bucket, args[0])
+		owner := "all tenants"
+		if key.Tenant != "" {
+			owner = "tenant " + key.Tenant
+		}
+		a.Say("key %s of %s in bucket %s of pool %s resumed", key.Value, owner, key.Bucket, args[0])
 		return a.Print(resp, func(io.Writer) {})
 	})
 	resume.RunE = func(cmd *cobra.Command, args []string) error {

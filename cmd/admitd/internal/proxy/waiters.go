@@ -69,7 +69,7 @@ func (ws *waiters) survey(ctx context.Context, cluster *client.Client) []shortag
 // easedBy reports whether a running call holds the slot or the concurrent tokens that the waiter lacks.
 func (s shortage) easedBy(holder *client.Work, buckets []*admitv1.Bucket) bool {
 	l := s.limit
-	shared := l.GetScope() == admitv1.Limit_SCOPE_POOL || holder.Tenant == s.waiter.Tenant
+	shared := l.GetScope() == admitv1.Limit_SCOPE_POOL || l.GetScope() == admitv1.Limit_SCOPE_KEY_ALL_TENANTS || holder.Tenant == s.waiter.Tenant
 	switch l.GetName() {
 	case "leave_slots", "preferred_active":
 		return true

@@ -2,6 +2,7 @@ package sidecar
 
 import (
 	"context"
+	"errors"
 	"os"
 	"path/filepath"
 	"slices"
@@ -125,4 +126,41 @@ func TestARejectedCertificateIsNotAnOutage(t *testing.T) {
 		_, err := c.Acquire(soon(t), &admitv1.AcquireRequest{Pool: "mail", Tenant: "acme", RateOnly: true})
 		return status.Code(err) == codes.Unauthenticated
 	})
+}
+
+// The node judges a release by the sidecar's credential.
+func TestOnlyPoolFeedbackPausesAValueForAllTenants(t *testing.T) {
+	const hosts = "pools: [{name: crawl, buckets: [{name: host, scope: KEY, key: host, all_tenants: true, capacity: 9, refill: 9, period: 1s}]}]"
+	dir := t.TempDir()
+	if _, err := certs.Init(dir, []certs.Subject{{Name: "node-1"}, {Name: "plain", Client: true}, {Name: "trusted", Client: true}}, time.Now()); err != nil {
+		t.Fatal(err)
+	}
+	in := func(name string) string { return filepath.Join(dir, name) }
+	roles := "plain cert role=worker tenant=acme\ntrusted cert role=worker tenant=acme pool_feedback=true\n"
+	if err := errors.Join(os.WriteFile(in("tokens"), []byte(roles), 0o600), os.WriteFile(in("hosts.yaml"), []byte(hosts), 0o600)); err != nil {
+		t.Fatal(err)
+	}
+	n := realNode(t, func(c *config.Config) {
+		c.TokensFile, c.PolicyFile = in("tokens"), in("hosts.yaml")
+		c.TLSCert, c.TLSKey, c.TLSClientCA = in("node-1.crt"), in("node-1.key"), in("ca.crt")
+	})
+	for name, wantPaused := range map[string]bool{"plain": false, "trusted": true} {
+		p, _ := runs(t, n, Config{Listen: "127.0.0.1:0", CACert: in("ca.crt"), Cert: in(name + ".crt"), Key: in(name + ".key")})
+		c := admitv1.NewAdmissionServiceClient(calls(t, p.Addr()))
+		call, token := &admitv1.AcquireRequest{Pool: "crawl", Tenant: "acme", Keys: map[string]string{"host": name}}, ""
+		eventually(t, "a permit", func() bool {
+			resp, _ := c.Acquire(soon(t), call) // it is asked again
+			token = resp.GetDecision().GetPermit().GetToken()
+			return token != ""
+		})
+		released, err := c.Release(soon(t), &admitv1.ReleaseRequest{
+			Token: token, Outcome: admitv1.Outcome_OUTCOME_THROTTLED, Bucket: "host", RetryAfter: durationpb.New(time.Minute),
+		})
+		if err != nil || released.GetBucketIgnored() == wantPaused {
+			t.Errorf("%s: the release returned %v, %v", name, released, err)
+		}
+		if resp, err := c.Acquire(soon(t), call); err != nil || (resp.GetDecision().GetShed() != nil) != wantPaused {
+			t.Errorf("%s: got %v, %v; want the value paused: %t", name, resp, err, wantPaused)
+		}
+	}
 }

@@ -116,11 +116,13 @@ class Limit(_message.Message):
         SCOPE_TENANT: _ClassVar[Limit.Scope]
         SCOPE_LANE: _ClassVar[Limit.Scope]
         SCOPE_KEY: _ClassVar[Limit.Scope]
+        SCOPE_KEY_ALL_TENANTS: _ClassVar[Limit.Scope]
     SCOPE_UNSPECIFIED: Limit.Scope
     SCOPE_POOL: Limit.Scope
     SCOPE_TENANT: Limit.Scope
     SCOPE_LANE: Limit.Scope
     SCOPE_KEY: Limit.Scope
+    SCOPE_KEY_ALL_TENANTS: Limit.Scope
     NAME_FIELD_NUMBER: _ClassVar[int]
     SCOPE_FIELD_NUMBER: _ClassVar[int]
     CAPACITY_FIELD_NUMBER: _ClassVar[int]

@@ -161,7 +161,7 @@ class TenantAhead(_message.Message):
     def __init__(self, tenant: _Optional[str] = ..., entitled: _Optional[bool] = ..., due: _Optional[int] = ..., waiting: _Optional[int] = ...) -> None: ...
 
 class TokenReservation(_message.Message):
-    __slots__ = ("tenant", "lane", "cost", "tokens_in", "before", "limit", "scope", "amount")
+    __slots__ = ("tenant", "lane", "cost", "tokens_in", "before", "limit", "scope", "amount", "min_share")
     TENANT_FIELD_NUMBER: _ClassVar[int]
     LANE_FIELD_NUMBER: _ClassVar[int]
     COST_FIELD_NUMBER: _ClassVar[int]
@@ -170,6 +170,7 @@ class TokenReservation(_message.Message):
     LIMIT_FIELD_NUMBER: _ClassVar[int]
     SCOPE_FIELD_NUMBER: _ClassVar[int]
     AMOUNT_FIELD_NUMBER: _ClassVar[int]
+    MIN_SHARE_FIELD_NUMBER: _ClassVar[int]
     tenant: str
     lane: str
     cost: int
@@ -178,7 +179,8 @@ class TokenReservation(_message.Message):
     limit: str
     scope: _decision_pb2.Limit.Scope
     amount: int
-    def __init__(self, tenant: _Optional[str] = ..., lane: _Optional[str] = ..., cost: _Optional[int] = ..., tokens_in: _Optional[_Union[datetime.timedelta, _duration_pb2.Duration, _Mapping]] = ..., before: _Optional[bool] = ..., limit: _Optional[str] = ..., scope: _Optional[_Union[_decision_pb2.Limit.Scope, str]] = ..., amount: _Optional[int] = ...) -> None: ...
+    min_share: int
+    def __init__(self, tenant: _Optional[str] = ..., lane: _Optional[str] = ..., cost: _Optional[int] = ..., tokens_in: _Optional[_Union[datetime.timedelta, _duration_pb2.Duration, _Mapping]] = ..., before: _Optional[bool] = ..., limit: _Optional[str] = ..., scope: _Optional[_Union[_decision_pb2.Limit.Scope, str]] = ..., amount: _Optional[int] = ..., min_share: _Optional[int] = ...) -> None: ...
 
 class EntryStanding(_message.Message):
     __slots__ = ("entry", "due_in", "ahead", "routes_ahead", "waits_for", "throttles")
