@@ -16,6 +16,9 @@ pools:
   buckets: [{name: exports, scope: TENANT, capacity: 1, refill: 1, period: 1h, categories: [export]}]
 - name: paused
   buckets: [{name: provider, scope: POOL, capacity: 100, refill: 100, period: 1s}]
+- name: hosts
+  lanes: [{name: high}, {name: low, min_share: 10}]
+  buckets: [{name: host, scope: KEY, key: host, all_tenants: true, capacity: 1, refill: 1, period: 1h}]
 - name: recovered
 - name: jobs
   retry: {base: 1h, max: 1h}

@@ -45,6 +45,9 @@ def prepare() -> None:
         token = api.start("acme", key, "w", **due)
         api.send("AdmissionService/Release", {"token": token, "outcome": "OUTCOME_" + key.upper()})
     api.schedule("acme", "untried", due_in="3600s")
+    api.call("AdmissionService/Acquire", "hosts", tenant="acme", keys={"host": "a"})
+    api.schedule("other", "page", pool="hosts", keys={"host": "a"})
+    api.call("AdmissionService/Acquire", "hosts", tenant="late", keys={"host": "a"})
     api.kill("bank", "code", "late", deadline_in="3600s")
     api.kill("bank", "letter", "late")
 
@@ -62,6 +65,19 @@ def shows_who_waits_and_on_which_bucket(page: Page) -> None:
     row = page.locator(".held tbody tr", has_text="acme")
     expect(row).to_be_in_viewport(ratio=1)
     expect(row).to_contain_text("provider")
+
+
+def says_that_all_tenants_share_a_key(page: Page) -> None:
+    page.goto(url + "#hosts?period=long")
+    expect(page.locator(".summary")).to_contain_text(re.compile("(by a shared limit|below their fair share): late"))
+    page.goto(url + "#hosts?show=other")
+    expect(page.locator("#tenant [data-why] .blocks")).to_contain_text("host key, all tenants")
+
+
+def shows_a_minimum_share(page: Page) -> None:
+    page.goto(url + "#hosts")
+    expect(page.locator("[data-lane=low] .tag")).to_have_text("minimum share 10%")
+    expect(page.locator("[data-lane=high] .tag")).to_have_count(0)
 
 
 def says_when_a_pause_ends(page: Page) -> None:
@@ -150,6 +166,8 @@ with sync_playwright() as playwright:
     for check in (
         names_a_bucket_with_categories,
         shows_who_waits_and_on_which_bucket,
+        says_that_all_tenants_share_a_key,
+        shows_a_minimum_share,
         says_when_a_pause_ends,
         says_when_a_rate_limit_ends,
         says_what_outlasts_a_pause,
