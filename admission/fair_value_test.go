@@ -238,3 +238,13 @@ func BenchmarkBusyValue(b *testing.B) {
 		})
 	}
 }
+
+func TestAWaiterWhoseLockIsBusyDoesNotHoldUpItsValue(t *testing.T) {
+	s := tell(t, PoolPolicy{Buckets: []BucketPolicy{hostBucket(1)}})
+	locked := &Acquire{Pool: "p", Tenant: "a", Cost: 1, LockKey: "l", Keys: onHost("x"), MaxWait: time.Minute}
+	s.acquire(locked)
+	s.acquire(locked)
+	behind := s.fetch("b", "x", time.Minute).Waiter
+	s.wait(hostGap)
+	want(t, "the other tenant still waits", s.waiters.get(behind) != nil, false)
+}

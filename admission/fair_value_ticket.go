@@ -212,8 +212,13 @@ func (s *State) unpark(w keyedWork) {
 func (s *State) parkIfRefused(w keyedWork) {
 	if w.queue != nil {
 		s.due.parkOnKey(w.queue)
-	} else if s.waiters.parkingOf(w.waiter, s.t).parked() {
-		s.waiters.park(w.waiter, s.waiters.parkingOf(w.waiter, s.t))
+		return
+	}
+	if !w.waiter.queued { // it waits for its lock, and has no ticket
+		return
+	}
+	if to := s.waiters.parkingOf(w.waiter, s.t); to.parked() {
+		s.waiters.park(w.waiter, to)
 	}
 }
 
