@@ -188,6 +188,8 @@ func (j *job) shortage() (short, holdsOthers bool) {
 		case b.Scope == admission.ScopePool || n == 0:
 		case b.Refill == 0 && !l.policy.Buckets[i].Concurrent && b.Left < n:
 			return true, false
+		case b.AllTenants:
+			short = true // other tenants can take the value's tokens, or be ahead on it, at any time
 		case b.Scope == admission.ScopeKey:
 			// With several keys, an earlier job that waits for another key has its cost set aside.
 			short = short || b.Left < s.ownDemand(i)+n*int64(min(len(s.stream.keys)-1, 1))

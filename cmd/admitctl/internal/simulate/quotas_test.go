@@ -41,6 +41,19 @@ expect:
 - bucket_use: {bucket: output, between: [0.6, 0.6]}
 - bucket_use: {bucket: large, at_most: 0}
 - bucket_bound: true`},
+		"work that waits for a value of all tenants leaves no slot idle": {`
+  max_active: 50
+  buckets: [{name: host, scope: KEY, key: host, all_tenants: true, capacity: 10, refill: 10, period: 1s}]`, `
+streams:
+- {name: flood, tenant: a, keys: {host: x}, arrivals: {burst: {count: 2000}}, work: 200ms}
+- {name: others, tenants: [b, c], keys: {host: x}, arrivals: {burst: {count: 300}}, work: 200ms}
+- {name: cold, tenant: d, keys: {host: {prefix: h, count: 100}}, arrivals: {burst: {count: 500}}, work: 200ms}
+workers: [{name: w, kind: long_poll, count: 10, max_items: 5}]
+expect:
+- grants: {tenant: a, between: [199, 210]}
+- grants: {tenant: b, between: [199, 210]}
+- grants: {tenant: d, between: [500, 500]}
+- idle_slot_time: {at_most: 0s}`},
 		"a window resets at its boundary": {`
   buckets: [{name: b, scope: POOL, capacity: 10, window: MONTH, time_zone: Europe/Berlin}]`, `
 start: 2030-01-31T22:59:30Z
