@@ -13,13 +13,13 @@ import (
 
 // pinnedDigests has the digest of each result type with every field set.
 var pinnedDigests = map[reflect.Type]uint64{
-	reflect.TypeFor[admission.AcquireResult]():      0xe21423ba4bc8dae1,
+	reflect.TypeFor[admission.AcquireResult]():      0xf182c3330ed9fbb9,
 	reflect.TypeFor[admission.CancelResult]():       0x3b034ca707020b3a,
 	reflect.TypeFor[admission.ConsumerResult]():     0x060c2d0e18a32647,
 	reflect.TypeFor[admission.CorrectionResult]():   0x13003831f781d8f6,
 	reflect.TypeFor[admission.CreditResult]():       0x5b9e0c61058d391d,
 	reflect.TypeFor[admission.DeadResult]():         0x624b5ba9fb4cc43a,
-	reflect.TypeFor[admission.LeaseShareResult]():   0x8c75acee6129d668,
+	reflect.TypeFor[admission.LeaseShareResult]():   0xb809c00219791f42,
 	reflect.TypeFor[admission.MoveResult]():         0xb0981796c31e9cea,
 	reflect.TypeFor[admission.DeleteTenantResult](): 0x588ba801b27afe36,
 	reflect.TypeFor[admission.NextDueResult]():      0xd60fab731413cd08,
@@ -33,10 +33,10 @@ var pinnedDigests = map[reflect.Type]uint64{
 	reflect.TypeFor[admission.RevokeResult]():       0x9f4dce7ed48e15ce,
 	reflect.TypeFor[admission.RunNowResult]():       0xa9f7ab3045bde848,
 	reflect.TypeFor[admission.ScheduleResult]():     0xf3f56c5539b8aeaf,
-	reflect.TypeFor[admission.TakeResult]():         0x5b26eb6f8a6533cb,
+	reflect.TypeFor[admission.TakeResult]():         0x006b6248bcaa71cc,
 	reflect.TypeFor[admission.UnscheduleResult]():   0x5f655e88e48399a3,
 	reflect.TypeFor[admission.UpgradeResult]():      0x32aceddf66c14fbf,
-	reflect.TypeFor[admission.WaitEnd]():            0x48979367be7f72a1,
+	reflect.TypeFor[admission.WaitEnd]():            0x883113cbe8be9196,
 }
 
 // The digest hashes field names, so after a rename old and new nodes appear to diverge.

@@ -31,13 +31,13 @@ func (c headerCase) headers() http.Header {
 		}
 		return time.Duration(*ms) * time.Millisecond
 	}
-	scope := map[string]admission.Scope{"POOL": admission.ScopePool, "TENANT": admission.ScopeTenant}
+	scope := map[string]admission.Scope{"POOL": admission.ScopePool, "TENANT": admission.ScopeTenant, "KEY_ALL_TENANTS": admission.ScopeKey}
 	kind := map[string]admission.LimitKind{"RATE": admission.KindRate, "QUOTA": admission.KindQuota, "CONCURRENCY": admission.KindConcurrency}
 	var levels []admission.TakeLevel
 	for _, b := range c.Buckets {
 		levels = append(levels, admission.TakeLevel{
 			Bucket: b.Bucket, Scope: scope[b.Scope], Kind: kind[b.Kind], Capacity: b.Capacity, Left: b.Remaining,
-			FullIn: duration(b.FullInMs), NextIn: duration(&b.NextInMs), Window: duration(&b.WindowMs),
+			FullIn: duration(b.FullInMs), NextIn: duration(&b.NextInMs), Window: duration(&b.WindowMs), AllTenants: b.Scope == "KEY_ALL_TENANTS",
 		})
 	}
 	var blocking []admission.Limit
