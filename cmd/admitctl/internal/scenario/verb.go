@@ -401,8 +401,8 @@ func checkTarget(r *reader, c *call, node *yaml.Node) {
 	_, tenant := c.texts["tenant"]
 	_, bucket := c.texts["bucket"]
 	if _, key := c.texts["key"]; key {
-		if !tenant || !bucket || group || given != 2 {
-			r.Fail(node, "key requires tenant and bucket, and no other target")
+		if _, lane := c.texts["lane"]; !bucket || group || lane {
+			r.Fail(node, "key requires bucket, and no other target than its tenant")
 		}
 	} else if group && !tenant {
 		r.Fail(node, "group requires tenant")
