@@ -248,3 +248,16 @@ func TestAWaiterWhoseLockIsBusyDoesNotHoldUpItsValue(t *testing.T) {
 	s.wait(hostGap)
 	want(t, "the other tenant still waits", s.waiters.get(behind) != nil, false)
 }
+
+func TestASharedValueBacksOffNoLongerThanAPoolBucket(t *testing.T) {
+	b := hostBucket(100)
+	b.Period = time.Hour
+	s := tell(t, PoolPolicy{Buckets: []BucketPolicy{b}})
+	for range 8 {
+		d := s.acquire(&Acquire{Pool: "p", Tenant: "a", Cost: 1, Keys: onHost("x")})
+		s.release(d.Permit.Token, with(OutcomeThrottled), func(r *Release) { r.Bucket = "host" })
+		pause := s.fetch("b", "x", 0).Shed.RetryAfter
+		want(t, fmt.Sprint("a pause of ", pause, " is short"), pause <= longestSharedBackoff, true)
+		s.wait(pause)
+	}
+}

@@ -76,13 +76,13 @@ func (s *State) pauseCharged(p *permitRow, name string, retryAfter time.Duration
 	return found, paused
 }
 
-// longestSharedBackoff bounds the pause of a POOL bucket when the provider gave no retry_after. Such a pause
-// stops all tenants, although one tenant's bad calls may be its only cause.
+// longestSharedBackoff bounds the pause of a POOL or all_tenants bucket when the provider gave no retry_after. Such a
+// pause stops all tenants, although one tenant's bad calls may be its only cause.
 const longestSharedBackoff = 8 * time.Second
 
 func (s *State) throttleBucket(f *flow, b *limit.Bucket, retryAfter time.Duration) pauseExtent {
 	t, longest := f.tenant, f.tenant.pool.maxPause
-	if retryAfter == Absent && b.Scope() == ScopePool && s.featureLevel.has(shortSharedBackoff) {
+	if retryAfter == Absent && b.Shared() && s.featureLevel.has(shortSharedBackoff) {
 		longest = min(longest, longestSharedBackoff)
 	}
 	if s.featureLevel.has(pauseByLane) {
