@@ -20,7 +20,7 @@ func (s *spec) sameKind(next *policy.Bucket) bool {
 	}
 	return s.chargeTerms == chargeTerms{next.PerPermit, next.Meter, next.Categories} && s.key == next.Key && window == next.Calendar &&
 		s.sliding == next.Sliding && s.concurrent == next.Concurrent && s.oneShot == next.OneShot && s.blocked == next.Blocked &&
-		(s.adaptiveMin > 0) == (next.AdaptiveMin > 0) && s.isRate() == is.isRate() &&
+		(s.adaptiveMin > 0) == (next.AdaptiveMin > 0) && s.isRate() == is.isRate() && s.allTenants == next.AllTenants &&
 		(s.scope != policy.ScopeKey || !s.sliding || s.period == next.Period) // a key's log is kept for one period
 }
 
