@@ -182,6 +182,10 @@ func (c *checker) key(at string, b *Bucket) {
 func (c *checker) allTenants(at string, b *Bucket, earlier []Bucket) {
 	// Work waits in the queue of one shared value. With two, a busy value would delay the other and waste its tokens.
 	other := slices.IndexFunc(earlier, func(e Bucket) bool { return e.AllTenants && e.Scope == ScopeKey && e.Key != b.Key && e.overlaps(b) })
+	// A value has one queue for all of its buckets, so work would wait behind a category whose bucket it does not use.
+	sibling := slices.IndexFunc(earlier, func(e Bucket) bool {
+		return e.AllTenants && e.Scope == ScopeKey && e.Key == b.Key && e.Categories != b.Categories
+	})
 	switch {
 	case b.Scope != ScopeKey:
 		c.ifValid(b.validScope()).add(at, "no all_tenants unless scope is KEY; for one bucket that all tenants share, use scope POOL")
@@ -194,6 +198,9 @@ func (c *checker) allTenants(at string, b *Bucket, earlier []Bucket) {
 	case other >= 0:
 		c.add(at, "one key for all_tenants in each category, found %q here and %q in bucket %s; give the buckets separate categories, or remove all_tenants from one",
 			b.Key, earlier[other].Key, earlier[other].Name)
+	case sibling >= 0:
+		c.add(at, "the same categories as bucket %s, which also has all_tenants and key %q; give both the same categories, or separate categories and keys",
+			earlier[sibling].Name, b.Key)
 	}
 }
 
