@@ -196,7 +196,7 @@ func (wl *waitList) enqueue(w *waiter) {
 	w.queued = true
 	wl.queues.Set(w.queueKey())
 	w.indexKeys(true)
-	w.work().indexInLine(1)
+	w.work().indexTurn(1)
 	f, k := w.flow, w.source()-fromWaiters
 	f.queued[k]++
 	if f.queued[k] == 1 || w.seq < f.firstQueued[k].seq {
@@ -210,7 +210,7 @@ func (wl *waitList) dequeue(w *waiter) {
 	wl.queues.Delete(w.queueKey())
 	w.indexKeys(false)
 	if w.row.ticket.Key != "" {
-		w.work().indexInLine(-1)
+		w.work().indexTurn(-1)
 		wl.writeWaiter(w).ticket = w.row.ticket.ended()
 	}
 	f, k := w.flow, w.source()-fromWaiters

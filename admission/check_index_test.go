@@ -72,6 +72,9 @@ func (c *census) checkQueueState(where string, f *flow) {
 			src == fromJobs && wakeAt == parkNow && c.keyIsKept(f)
 		if own.state == steppedAside && to.queued() {
 			c.equal(where+" could step back in, and has a timer", own.wakeAt != 0, true)
+		} else if wakeAt == parkNow && c.fair.ticketLost(f.headWaiter(src)) != ReasonNone {
+			// Other tenants take a value's tokens without requeueing this one. Its waiter is then parked at its turn.
+			c.equal(where+" has a turn or a timer", own.state.queued() || own.state == steppedAside || own.wakeAt != 0, true)
 		} else if !f.tenant.competesWithItself() || !rechecked && (own.state != steppedAside && !own.state.queued() || !behind(to, wakeAt)) {
 			c.equal(where+" queue state", own.state, to)
 			if !hasWindows(f.tenant.pool) { // a window's end moves with the wall clock

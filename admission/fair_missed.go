@@ -13,7 +13,7 @@ import (
 // So work that could not use the key's tokens at its turn is marked as having "missed" them (TicketRow.Missed). When it waits
 // for the key again, it is a "keeper": it keeps room in its lock from its tenant's later work. In the line for an all_tenants
 // value, it also keeps its cost in its tenant's buckets, and the tenant's last slot. Only the tenant pays for that, and only
-// until its next turn. Each of those limits is kept for one keeper at a time.
+// until its next turn. A waiter also keeps that slot while its ticket holds tokens. Each of those limits is kept for one keeper at a time.
 
 // keyedWork is a ready queue or a waiter. seq is its order of arrival at its lock and its keys.
 type keyedWork struct {
@@ -89,6 +89,23 @@ func (p *pool) misses(was, to parking, ticketed, locked bool) bool {
 	return was.forKey() && (locked || (to.parked() && to.reason() == LockBusy)) && p.featureLevel.has(missedKeepsLock)
 }
 
+// ticketLost returns why a waiter that has missed its turn must wait for its value again, or ReasonNone. It must be parked,
+// and so become a keeper, before its tenant's later work takes the slot that has just come free. w may be nil.
+func (s *scheduler) ticketLost(w *waiter) Reason {
+	if w == nil || w.row.ticket.Key == "" || !w.row.ticket.Missed {
+		return ReasonNone
+	}
+	n := w.need()
+	for b := range w.flow.buckets(s.t).Buckets(limit.KeyScope, &n.Usage) {
+		if b.AllTenants() && b.Charge() > 0 {
+			if to := w.flow.valueParking(&n, &b, s.t); to.parked() {
+				return to.reason()
+			}
+		}
+	}
+	return ReasonNone
+}
+
 // keeper is a key in pool.keepers. The zero keyID stands for the tenant's slots and TENANT buckets.
 type keeper struct {
 	tenantKey
@@ -109,11 +126,16 @@ func (w keyedWork) indexTurn(n int) {
 
 // indexKeeper adds the work to pool.keepers if n is 1, and removes it if n is -1. It ignores work that is no keeper.
 func (w keyedWork) indexKeeper(n int) {
+	f := w.flow()
+	t := f.tenant
+	if w.waiter != nil && w.ticket().Kept != "" { // or the tenant's later work could take the slot at each of its turns
+		setOrDelete(t.pool.keepers, keeper{tenantKey{tenant: t}, f.lane.name, w}, n > 0)
+		t.keepers += n
+		return
+	}
 	if !w.ticket().Missed || !w.parking().forKey() {
 		return
 	}
-	f := w.flow()
-	t := f.tenant
 	kept := t.keysAndLock("", w.lockKey())
 	if w.parking().onValue() {
 		kept = append(t.appendKeys(kept, w.keys()), tenantKey{tenant: t})
@@ -176,7 +198,7 @@ func (f *flow) slotKeeperAhead(n *need, rank int, now Instant) (keyedWork, bool)
 
 // tokensKeptByKeeper returns the keeper that has tokens ahead of n in a TENANT or KEY bucket. The amount is 0 if none has.
 func (f *flow) tokensKeptByKeeper(n *need, b *limit.Bucket, now Instant) (h ownHead) {
-	if w, ok := f.keeperAhead(n, keyIn(&n.Usage, b), f.placeIn(n, b).Arrival, now); ok {
+	if w, ok := f.keeperAhead(n, keyIn(&n.Usage, b), f.placeIn(n, b).Arrival, now); ok && w.parking().forKey() {
 		u := w.usage()
 		if tokens, applies := b.ChargeFor(&u); applies {
 			return ownHead{w.flow(), u, tokens}

@@ -243,7 +243,7 @@ const parkNow = Instant(-1)
 // longer refuse them. Such work is not in a fair queue, so dispatch passes never see it. It is found by the
 // wakeup time parkNow, which classify gives it.
 func (d *dispatch) parkHeld() {
-	if p := d.pool; p.keyedJobs == 0 && len(p.signals) == 0 && (p.buckets.Len(ScopeTenant) == 0 || p.wakeups.Len()+p.waiterWakeups.Len() == 0) {
+	if p := d.pool; p.keyedJobs == 0 && len(p.signals)+len(p.values.byValue) == 0 && (p.buckets.Len(ScopeTenant) == 0 || p.wakeups.Len()+p.waiterWakeups.Len() == 0) {
 		return
 	}
 	for again := true; again; again = d.recheckKeys() {

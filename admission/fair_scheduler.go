@@ -99,6 +99,10 @@ func (s *scheduler) classify(f *flow, src source, sums *ownSums) (queueState, In
 		if byKey := f.keyReason(sums, s.t); byKey != ReasonNone {
 			return heldFor(byKey), parkNow
 		}
+	case why == ReasonNone && len(p.values.byValue) > 0:
+		if byValue := s.ticketLost(f.headWaiter(src)); byValue != ReasonNone {
+			return heldFor(byValue), parkNow
+		}
 	}
 	if why != ReasonNone {
 		return heldFor(why), at

@@ -125,9 +125,12 @@ func valueTimerLess(a, b *valueLine) bool {
 func (p parking) onValue() bool { return p.Shared && p.Bucket == "" }
 
 // valueParking returns the parking for work that an all_tenants bucket refuses, or zero.
-func (f *flow) valueParking(n *need, b *limit.Bucket) parking {
-	if b.Gives(b.Charge(), 0) && !f.behindOnValue(n, b, b.Charge()) {
+func (f *flow) valueParking(n *need, b *limit.Bucket, now Instant) parking {
+	if b.Gives(b.Charge(), 0) && !f.behindOnValue(n, b, b.Charge(), now) {
 		return parking{}
+	}
+	if f.hasTicket(n, f.lane.pool.values.lineOf(b)) && f.lacksTokensUntil(&n.Usage, now, now.Add(fillTime(b))) {
+		return parking{} // the line would save up tokens for it again and again, in vain
 	}
 	return parking{key: b.Key(), ParkingRow: ParkingRow{Shared: true, Reason: uint8(rateReasonOf(b))}}
 }
@@ -138,12 +141,35 @@ func (f *flow) firstNeedsLine(now Instant) bool {
 	return f.tenant.keyedJobs > 0 && !f.ring.empty() && f.firstQueue().keyParking(nil, now).onValue()
 }
 
+// hasTicket reports whether n has a ticket of the line, which may be nil.
+func (f *flow) hasTicket(n *need, l *valueLine) bool {
+	if l == nil {
+		return false
+	}
+	seat := f.lane.pool.values.turns[turnID{l.in(f.lane), f.tenant}].seat(f, n.source())
+	return seat != nil && seat.ticket != 0 && seat.ticket == n.keyOrder()
+}
+
+// lacksTokensUntil reports whether a POOL or TENANT bucket refuses the usage until after a time. Concurrent buckets have no
+// such time, and work that joins a shared call needs fewer buckets.
+func (f *flow) lacksTokensUntil(u *limit.Usage, now, until Instant) bool {
+	if f.lane.batch.Shared {
+		return false
+	}
+	for b := range f.buckets(now).Buckets(limit.PoolScope|limit.TenantScope, u) {
+		if b.Charge() > 0 && !b.Concurrent() && b.ReadyAt(b.Charge(), 0) > until {
+			return true
+		}
+	}
+	return false
+}
+
 // lineOf returns the line for the value of an all_tenants bucket, or nil.
 func (v *valueLines) lineOf(b *limit.Bucket) *valueLine { return v.byValue[keyID{b.Key(), b.Value()}] }
 
 // behindOnValue reports whether n must leave the tokens that it asks of an all_tenants bucket to the work in its line.
 // Work with a ticket leaves them only to higher lanes.
-func (f *flow) behindOnValue(n *need, b *limit.Bucket, asked int64) bool {
+func (f *flow) behindOnValue(n *need, b *limit.Bucket, asked int64, now Instant) bool {
 	v := &f.lane.pool.values
 	line, rank := v.lineOf(b), f.lane.rank
 	if line == nil || asked == 0 {
@@ -152,13 +178,27 @@ func (f *flow) behindOnValue(n *need, b *limit.Bucket, asked int64) bool {
 	if seat := v.turns[turnID{line.in(f.lane), f.tenant}].seat(f, n.source()); seat != nil && seat.ticket != 0 && seat.ticket == n.keyOrder() {
 		rank--
 	} else if seat != nil && seat.parked > 0 {
-		return true
+		return !v.spares(line, b, asked, now)
 	}
 	if first := line.firstWaiting(); first != nil && first.lane.rank <= rank {
-		return true
+		return !v.spares(line, b, asked, now)
 	}
 	kept := line.kept(b, rank)
 	return kept > 0 && b.Shortage(asked, kept) != limit.None
+}
+
+// spares reports whether the line waits for another bucket of the value, and b has the asked tokens beyond what it needs.
+func (v *valueLines) spares(l *valueLine, b *limit.Bucket, asked int64, now Instant) bool {
+	kept := l.kept(b, MaxLanes)
+	if !b.Gives(asked, kept) {
+		return false
+	}
+	_, first, ok := v.firstWork(l)
+	if !ok {
+		return false
+	}
+	needs, _ := b.ChargeFor(new(first.usage()))
+	return b.Gives(asked, kept+needs) && l.tokensAt(first, now) > now
 }
 
 // in returns the lane's part of the line, or nil.

@@ -117,7 +117,7 @@ func (d *dispatch) endHolds(l *valueLine) {
 	for first := v.firstHold(l); first.until <= d.s.t && d.tickets < ticketLimit; first = v.firstHold(l) {
 		d.tickets++
 		ticket := first.ticket()
-		ticket.Kept = ""
+		ticket.Kept, ticket.Missed = "", first.waiter != nil
 		d.s.setTicket(first.keyedWork, ticket)
 	}
 }
@@ -156,7 +156,7 @@ func (d *dispatch) issue(t *turn, w keyedWork) (holds bool) {
 		tokens[b.Name()], hold = b.Charge(), max(hold, fillTime(b))
 	})
 	switch why, _ := d.pool.reservation().ownHold(f, w.source(), nil, d.s.t); {
-	case why != ReasonNone || !f.accumulates(w.source(), new(w.usage()), d.s.t):
+	case why != ReasonNone || !f.accumulates(w.source(), new(w.usage()), d.s.t) || f.lacksTokensUntil(new(w.usage()), d.s.t, d.s.t.Add(hold)):
 		hold = 0
 	case w.queue == nil || f.expectsWorker(d.polls, d.s.t):
 	case ticket.Missed: // a long poll that is never logged may be waiting for it
@@ -227,13 +227,13 @@ func (s *State) setTicket(w keyedWork, to TicketRow) {
 	if w.waiter != nil && !w.waiter.queued {
 		return
 	}
-	w.indexInLine(-1)
+	w.indexTurn(-1)
 	if w.queue != nil {
 		s.due.writeQueue(w.queue).ticket = to
 	} else {
 		s.waiters.writeWaiter(w.waiter).ticket = to
 	}
-	w.indexInLine(1)
+	w.indexTurn(1)
 }
 
 // ended returns what remains of a ticket when its work leaves its flow's queue.

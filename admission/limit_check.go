@@ -100,7 +100,7 @@ func (c *limitCheck) behindAside(b *limit.Bucket, asked int64) bool {
 		return c.asides.holdBack(c.rank, b, asked, c.need.noWait)
 	}
 	if b.AllTenants() {
-		return c.flow.behindOnValue(&c.need, b, asked)
+		return c.flow.behindOnValue(&c.need, b, asked, c.now)
 	}
 	aside := c.sums.tokens(c.flow, &c.need, b, asked, c.now)
 	return aside > 0 && c.contested(b) && b.Shortage(asked, aside) != limit.None

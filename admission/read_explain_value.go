@@ -33,7 +33,7 @@ func (c *limitCheck) lineOnValue() (at LineState, waits bool) {
 		return at, false
 	}
 	for b := range f.buckets(c.now).Buckets(limit.KeyScope, &c.need.Usage) {
-		if !b.AllTenants() || !f.behindOnValue(&c.need, &b, b.Charge()) {
+		if !b.AllTenants() || !f.behindOnValue(&c.need, &b, b.Charge(), c.now) {
 			continue
 		}
 		line, ahead := v.lineOf(&b), int64(0)
