@@ -39,7 +39,7 @@ func (c *census) sumHeld(p *pool) map[heldBucket]heldSum {
 			prepaid, _ := permit.Prepaid.Get(b.Name)
 			n -= prepaid
 			id := heldBucket{b.Name, t.id, value}
-			if b.Scope == ScopePool {
+			if b.Scope == ScopePool || b.AllTenants {
 				id.tenant = ""
 			}
 			if sum, ok := sums[id]; n > 0 && ok {
@@ -74,6 +74,9 @@ func (c *census) checkHeld(p *pool) {
 	}
 	for row := range p.buckets.Snapshot(p.name).Keys {
 		b, _ := p.tenant(row.Tenant).buckets(c.t).Lookup(row.Bucket, row.Value)
+		if b.AllTenants() {
+			row.Tenant = ""
+		}
 		note(b, row.Tenant, row.Value)
 	}
 	c.equal("concurrent buckets of pool "+p.name, found, c.sumHeld(p))

@@ -66,7 +66,7 @@ func (c *census) checkReserved(p *pool) {
 	charged, reserved := map[keyLimit]int64{}, map[keyLimit]int64{}
 	note := func(t *tenant, b *limit.Bucket, n int64) {
 		key := keyLimit{t.id, b.Name(), b.Value()}
-		if b.Scope() == ScopePool {
+		if b.Scope() == ScopePool || b.AllTenants() {
 			key.tenant = ""
 		}
 		charged[key], reserved[key] = charged[key]+n, b.Reserved()

@@ -108,7 +108,7 @@ func (g quotaDice) withFairness(p PoolPolicy) PoolPolicy {
 func (g quotaDice) changed(p PoolPolicy) PoolPolicy {
 	p.Buckets, p.Lanes, p.Categories = slices.Clone(p.Buckets), slices.Clone(p.Lanes), maps.Clone(p.Categories)
 	b := &p.Buckets[g.IntN(len(p.Buckets))]
-	switch g.IntN(12) {
+	switch g.IntN(14) {
 	case 0:
 		*b = g.bucket(b.Name)
 	case 1, 2:
@@ -134,6 +134,10 @@ func (g quotaDice) changed(p PoolPolicy) PoolPolicy {
 		p.Lanes[1].Batch.Size = pick[int64](g, 0, 3)
 	case 11:
 		p.Lanes[1].Yield = pick(g, nil, &YieldPolicy{Above: 1})
+	case 12, 13:
+		for i := range p.Buckets {
+			p.Buckets[i].AllTenants = !g.oneIn(3)
+		}
 	}
 	p.Lanes[1].LeaveTokens = nil
 	if first := p.Buckets[0]; first.Scope == ScopePool && first.AdaptiveMin == 0 && g.oneIn(5) {
@@ -142,6 +146,10 @@ func (g quotaDice) changed(p PoolPolicy) PoolPolicy {
 	shared, own := g.oneIn(4), map[string]BucketOverride{}
 	for i := range p.Buckets {
 		b := &p.Buckets[i]
+		b.AllTenants = b.AllTenants && b.Key == "user" && b.Calendar.Window == 0 && b.AdaptiveMin == 0 && (b.PerPermit || !b.Concurrent)
+		if b.AllTenants {
+			b.Categories = p.Buckets[slices.IndexFunc(p.Buckets, func(o BucketPolicy) bool { return o.AllTenants })].Categories
+		}
 		lends := b.Refill > 0 && !b.PerPermit && (b.Scope == ScopeTenant || b.Scope == ScopePool && !p.Fairness.Protect)
 		if b.Share.Max = 0; shared && lends {
 			b.Share.Max = 1

@@ -91,6 +91,8 @@ func (a *quotaAudit) book(t tester, now Instant, p Permit, u limit.Usage, select
 		owner := [2]string{p.Tenant, value}
 		if b.Scope == ScopePool {
 			owner = [2]string{}
+		} else if b.AllTenants {
+			owner[0] = ""
 		}
 		if b.charges[owner] = append(b.charges[owner], c); b.Concurrent {
 			b.charges[owner] = slices.DeleteFunc(b.charges[owner], func(old *auditedCharge) bool { return old != c && !a.live(old.permit) })

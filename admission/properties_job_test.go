@@ -15,55 +15,68 @@ import (
 // model does not have them, so this looks at what callers can see, and at a replica that is restored now and then.
 func TestEntryKeysInAnyHistory(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
-		g := history.NewWith(t, history.All&^(history.EarlierLevels|history.ManyBuckets|history.Moves), history.EntryKeys|history.Keys)
-		s, replica := admission.New(), admission.New()
-		running, ofKey := orderedRuns{}, keyRuns{}
-		apply := func(e admission.Entry) []admission.Result {
-			results := s.Apply(e)
-			g.Observe(s, e, results)
-			admission.Check(t, s)
-			if got := replica.Apply(e); !reflect.DeepEqual(got, results) {
-				t.Fatalf("the replica differs after entry %d", e.Index)
-			}
-			admission.SameRows(t, s, replica)
-			for i, result := range results {
-				if polled, ok := result.(*admission.NextDueResult); ok && !polled.Replayed {
-					checkClaims(t, s, e.Ops[i].(*admission.NextDue).Pool, polled.Claims)
-					running.start(t, s, polled.Claims)
-					ofKey.start(t, s, polled.Claims)
-				}
-			}
-			return results
-		}
-		first := g.First(g.Policy(t))
-		t.Log(history.Describe(first))
-		apply(first)
-		t.Repeat(map[string]func(*rapid.T){
-			"entry":        func(t *rapid.T) { apply(g.Next(t, s, 4)) },
-			"second entry": func(t *rapid.T) { apply(g.Next(t, s, 4)) },
-			"backlog": func(t *rapid.T) {
-				at, wall := s.Now()
-				apply(admission.Entry{Index: s.Index() + 1, T: at, W: wall, Ops: []admission.Op{g.Op(t, s, "backlog"), g.Op(t, s, "poll")}})
-			},
-			"cancel": func(t *rapid.T) {
-				at, wall := s.Now()
-				apply(admission.Entry{Index: s.Index() + 1, T: at, W: wall, Ops: []admission.Op{g.Op(t, s, "Unschedule"), g.Op(t, s, "poll")}})
-			},
-			"spell": func(t *rapid.T) {
-				if !g.Uses(history.Adaptive) || rapid.IntRange(0, 2).Draw(t, "plays") < 2 {
-					t.Skip()
-				}
-				g.Spell(t, s, apply)
-			},
-			"look": func(t *rapid.T) {
-				replica = restore(t, s)
-				checkPollDelay(t, s, g.Op(t, s, "poll").(*admission.NextDue))
-			},
-		})
-		if replica.Snapshot().Digest() != s.Snapshot().Digest() {
-			t.Fatal("the replica has another digest")
-		}
+		g := history.NewWith(t, keyedFeatures, history.EntryKeys|history.Keys)
+		playKeyedHistory(t, g, g.Policy(t), nil)
 	})
+}
+
+const keyedFeatures = history.All &^ (history.EarlierLevels | history.ManyBuckets | history.Moves)
+
+// entryDraws are ways to draw a log entry, by name.
+type entryDraws map[string]func(*rapid.T, *admission.State) admission.Entry
+
+func playKeyedHistory(t *rapid.T, g *history.Generator, policy admission.Policy, more entryDraws) {
+	s, replica := admission.New(), admission.New()
+	running, ofKey := orderedRuns{}, keyRuns{}
+	apply := func(e admission.Entry) []admission.Result {
+		results := s.Apply(e)
+		g.Observe(s, e, results)
+		admission.Check(t, s)
+		if got := replica.Apply(e); !reflect.DeepEqual(got, results) {
+			t.Fatalf("the replica differs after entry %d", e.Index)
+		}
+		admission.SameRows(t, s, replica)
+		for i, result := range results {
+			if polled, ok := result.(*admission.NextDueResult); ok && !polled.Replayed {
+				checkClaims(t, s, e.Ops[i].(*admission.NextDue).Pool, polled.Claims)
+				running.start(t, s, polled.Claims)
+				ofKey.start(t, s, polled.Claims)
+			}
+		}
+		return results
+	}
+	first := g.First(policy)
+	t.Log(history.Describe(first))
+	apply(first)
+	actions := map[string]func(*rapid.T){
+		"entry":        func(t *rapid.T) { apply(g.Next(t, s, 4)) },
+		"second entry": func(t *rapid.T) { apply(g.Next(t, s, 4)) },
+		"backlog": func(t *rapid.T) {
+			at, wall := s.Now()
+			apply(admission.Entry{Index: s.Index() + 1, T: at, W: wall, Ops: []admission.Op{g.Op(t, s, "backlog"), g.Op(t, s, "poll")}})
+		},
+		"cancel": func(t *rapid.T) {
+			at, wall := s.Now()
+			apply(admission.Entry{Index: s.Index() + 1, T: at, W: wall, Ops: []admission.Op{g.Op(t, s, "Unschedule"), g.Op(t, s, "poll")}})
+		},
+		"spell": func(t *rapid.T) {
+			if !g.Uses(history.Adaptive) || rapid.IntRange(0, 2).Draw(t, "plays") < 2 {
+				t.Skip()
+			}
+			g.Spell(t, s, apply)
+		},
+		"look": func(t *rapid.T) {
+			replica = restore(t, s)
+			checkPollDelay(t, s, g.Op(t, s, "poll").(*admission.NextDue))
+		},
+	}
+	for name, draw := range more {
+		actions[name] = func(t *rapid.T) { apply(draw(t, s)) }
+	}
+	t.Repeat(actions)
+	if replica.Snapshot().Digest() != s.Snapshot().Digest() {
+		t.Fatal("the replica has another digest")
+	}
 }
 
 func restore(t *rapid.T, s *admission.State) *admission.State {

@@ -47,6 +47,9 @@ func (g *Generator) applyPolicy() admission.ApplyPolicy {
 		if g.Uses(Plans) && g.oneIn(3, "edits plans") {
 			change = g.setPlans
 		}
+		if g.sometimes(Keys, 4, "edits a KEY bucket") {
+			change = g.editKeyBucket
+		}
 		change(&changed.Pools[g.number("pool", 0, int64(len(p.Pools)-1))])
 		p = changed
 		if !g.Uses(InvalidPolicies) && len(p.Validate()) > 0 {
@@ -217,6 +220,9 @@ func (g *Generator) bucket(p *admission.PoolPolicy, name string, scope admission
 	}
 	if g.Uses(BucketCategories) {
 		b.Categories = admission.NewNames(pick(g, "categories", categories[:1], nil, categories[1:2], categories[:2]))
+	}
+	if scope == admission.ScopeKey {
+		g.shareKey(p, &b)
 	}
 	return b
 }
@@ -396,7 +402,7 @@ func (g *Generator) tenantPolicy(p *admission.PoolPolicy, id string) admission.T
 // addKeyCapacities draws capacity overrides in a KEY bucket: one for all keys of the tenant or plan, and for a tenant
 // also one for a single key.
 func (g *Generator) addKeyCapacities(t *admission.TenantPolicy, b admission.BucketPolicy) {
-	if b.Refill > 0 || b.AdaptiveMin > 0 {
+	if b.Refill > 0 || b.AdaptiveMin > 0 || b.AllTenants {
 		return
 	}
 	names := []string{b.Name}

@@ -38,7 +38,7 @@ type trial struct {
 	// With dryRun no time passes: the case only collects its pools.
 	dryRun bool
 	pools  []admission.PoolPolicy
-	// breach is a grant above a sliding limit, or a workload's shed waiter. It fails the case, whatever its law.
+	// breach is a grant above a sliding or shared limit, or a workload's shed waiter. It fails the case, whatever its law.
 	breach error
 }
 

@@ -13,7 +13,7 @@ import (
 
 var laws = []law{
 	priority, noStarvation, noUselessWaiting, idleLimitsChangeNothing,
-	feedbackBelongsToItsGrant, successMeansThatItWillRun, trueExplanations, noStarvationAtLock, owedLaneGetsItsShare,
+	feedbackBelongsToItsGrant, successMeansThatItWillRun, trueExplanations, noStarvationAtLock, noStarvationAtValue, owedLaneGetsItsShare,
 }
 
 // undrawn are the policy fields that no law sets, with the reason. A struct's fields go with it.

@@ -25,6 +25,7 @@ var features = []feature{
 	{"entitlement", 5, addEntitlement},
 	{"reserve", 4, addReserve},
 	{"concurrent slots", 2, addConcurrentSlots},
+	{"slots of a shared value", 3, addSharedSlots},
 	{"adaptive slots", 2, addAdaptiveSlots},
 	{"yield", 3, addYield},
 	{"min_share", 3, addMinShare},
@@ -37,6 +38,7 @@ var features = []feature{
 			w.override(tenant).LaneMaxActive = map[string]int64{low: manySlots}
 		}
 	}},
+	{"idle shared value", 4, addIdleValue},
 	{"locks", 5, addLocks},
 	{"rate only", 4, addRateOnly},
 	{"routes", 3, addRoutes},
@@ -73,7 +75,7 @@ func (w *world) leases() bool { return w.anyStream(func(s *stream) bool { return
 
 // addSidecar sometimes adds a stream that leases the scarce tokens.
 func (w *world) addSidecar(lane string) {
-	if b := w.bucket(); w.IntN(8) == 0 && b != nil && !b.PerPermit && !b.Sliding && b.Meter == "" {
+	if b := w.bucket(); w.IntN(8) == 0 && b != nil && !b.AllTenants && !b.PerPermit && !b.Sliding && b.Meter == "" {
 		b.Share = admission.TokenShare{Max: capacity / 4, TTL: 5 * time.Second, IdleReturn: time.Second, OnLoss: admission.OnLossSafe, Safe: 1}
 		w.addStream("sidecar", lane, []mode{lease}, smallSizes)
 	}
@@ -137,7 +139,7 @@ func addConcurrentSlots(w *world, _ *rand.Rand) {
 // addAdaptiveSlots lets that bucket grow. The releases of a world report overload, so it must not.
 func addAdaptiveSlots(w *world, _ *rand.Rand) {
 	for i := range w.pool.Buckets {
-		if b := &w.pool.Buckets[i]; b.Name == "slots" {
+		if b := &w.pool.Buckets[i]; b.Name == "slots" && !b.AllTenants {
 			b.AdaptiveMin, b.Capacity = slots, manySlots
 		}
 	}

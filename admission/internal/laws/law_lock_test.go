@@ -68,7 +68,13 @@ func addKeys(w *world, r *rand.Rand) {
 // hasKeys reports whether a stream's due entries need a permit of their own for their keys or their lock.
 func (s *stream) hasKeys() bool { return s.keyed || s.lock != "" }
 
-func (s *stream) keys() admission.Keys { return admission.NewKeys(map[string]string{"user": s.user}) }
+func (s *stream) keys() admission.Keys {
+	keys := map[string]string{"user": s.user}
+	if s.host != "" {
+		keys["host"] = s.host
+	}
+	return admission.NewKeys(keys)
+}
 
 // The first two laws hold for a lock that Acquires and due entries share.
 func TestLocksAreShared(t *testing.T) {

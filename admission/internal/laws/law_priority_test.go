@@ -28,7 +28,7 @@ func TestPriorityAtTheCycleLimit(t *testing.T) {
 func priority(t *trial) error {
 	w := drawWorld(t)
 	urgentLane, otherLane, order := high, low, "lanes"
-	if t.IntN(3) == 0 {
+	if t.IntN(3) == 0 && !w.sharesValue() { // preferred_active does not apply to a value's line
 		urgentLane, order = pick(t, high, low), "entitlement"
 		otherLane, w.override("urgent").PreferredActive = urgentLane, new(int64(manySlots))
 	}
@@ -63,6 +63,9 @@ func priority(t *trial) error {
 func (w *world) resource() string {
 	if w.bucket() == nil {
 		return "slots"
+	}
+	if w.sharesValue() {
+		return "a shared value"
 	}
 	return describe(w.bucket().Scope) + " tokens"
 }

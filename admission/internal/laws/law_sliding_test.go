@@ -33,6 +33,9 @@ func (r *run) book(s *stream, tokens int64) (entry *spending, inSpan int64) {
 }
 
 func (r *run) holder(s *stream) string {
+	if r.pool.Buckets[0].AllTenants {
+		return s.host
+	}
 	return map[admission.Scope]string{admission.ScopeTenant: s.tenant, admission.ScopeKey: s.tenant + "/" + s.user}[r.pool.Buckets[0].Scope]
 }
 

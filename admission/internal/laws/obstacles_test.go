@@ -25,6 +25,8 @@ var obstacles = []obstacle{
 	{"slow KEY bucket", true, budget(admission.ScopeKey, slow)},
 	{"sliding TENANT bucket", true, budget(admission.ScopeTenant, sliding)},
 	{"sliding KEY bucket", true, budget(admission.ScopeKey, sliding)},
+	{"slow shared value", true, otherValue(slow)},
+	{"sliding shared value", true, otherValue(sliding)},
 	{"sliding category bucket", true, categoryLimit(sliding)},
 	{"category window", true, categoryLimit(window)},
 	{"slow category bucket", true, categoryLimit(slow)},

@@ -36,6 +36,7 @@ type run struct {
 	queue map[*stream][]string
 	sent  int
 	spans spanCount
+	value valueLedger
 	// report, if set, fills in each release. grant is its entry in spans.
 	report func(s *stream, grant *spending, op *admission.Release)
 	// finish, if set, gets each release instead of the leader.
@@ -183,6 +184,7 @@ func (r *run) granted(s *stream, permit admission.Permit, requests float64) {
 		return
 	}
 	r.slotTime[s.name] += s.work.Seconds()
+	r.holdValue(s)
 	r.after(s.work, func() {
 		op := release(permit.Token, s.outcome)
 		op.Overloaded = true // see addAdaptiveSlots
@@ -205,6 +207,7 @@ func (r *run) count(s *stream, amount float64) *spending {
 		r.served[s.name] += amount
 	}
 	if !r.world.slides() {
+		r.spendValue(s, amount)
 		return nil
 	}
 	if only := r.pool.Buckets[0].Categories; only != "" && !only.Has(s.category) {
@@ -243,6 +246,9 @@ func (r *run) keepAsking(s *stream, random *rand.Rand) {
 
 func (r *run) take(s *stream) {
 	part := admission.TakePart{Tenant: s.tenant, Category: s.category, Buckets: []string{scarce}, Tokens: r.world.tokens(s)}
+	if r.world.sharesValue() {
+		part.Key = s.host
+	}
 	op := &admission.Take{Pool: poolName, Parts: []admission.TakePart{part}}
 	result, final := r.state.DecideTake(r.instant(), op)
 	if !final {

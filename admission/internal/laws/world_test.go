@@ -43,9 +43,9 @@ type stream struct {
 	mode           mode
 	cost           int64
 	costs          map[string]int64
-	// user is its value of the key "user".
-	user, lock, route string
-	rateOnly          bool
+	// user and host are its values of the keys with those names. Only all_tenants buckets read "host".
+	user, host, lock, route string
+	rateOnly                bool
 	// keyed gives its due entries the key too. ordered applies to those with a lock.
 	keyed, ordered bool
 	// calledOnce means that an Acquire like its work comes before the run, whatever its mode.
@@ -75,6 +75,8 @@ type world struct {
 	polls      []admission.NextDue
 	timerPolls []timerPoll
 	steps      []step
+	// sharesSlots means that the scarce slots are those of one value of a concurrent all_tenants bucket.
+	sharesSlots bool
 }
 
 // timerPoll is a NextDue that does not wait, and is sent at a fixed interval.
@@ -86,7 +88,9 @@ type timerPoll struct {
 // drawWorld returns a pool whose tokens or slots are scarce.
 func drawWorld(t *trial) *world {
 	if t.IntN(4) > 0 {
-		return drawTokenWorld(t, admission.ScopePool)
+		w := drawTokenWorld(t, admission.ScopePool)
+		t.option("the scarce tokens are a shared value's", 3, func(*rand.Rand) { w.shareValue() })
+		return w
 	}
 	w := emptyWorld(t)
 	w.pool.MaxActive = slots
@@ -188,6 +192,9 @@ func (w *world) addStream(name, lane string, modes []mode, sizes []int64) *strea
 		s.costs, s.cost = map[string]int64{b.Meter: s.cost}, pick(w, smallSizes...)
 	}
 	s.keyed = w.bucket() != nil && w.bucket().Scope == admission.ScopeKey
+	if w.sharesValue() {
+		s.host = busyHost
+	}
 	w.streams = append(w.streams, s)
 	return s
 }

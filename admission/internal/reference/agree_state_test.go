@@ -77,7 +77,7 @@ func (p *naivePool) facts(f *facts) {
 	}
 	for _, k := range p.keys {
 		if k.checkAt != 0 {
-			f.add("key %s/%s of %s/%s until %d", p.policy.Name, k.name, k.tenant, k.value, k.checkAt)
+			f.add("key %s/%s of %s/%s until %d", p.policy.Name, k.name, k.payer, k.value, k.checkAt)
 		}
 	}
 	for _, row := range p.puts {

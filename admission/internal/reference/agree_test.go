@@ -72,6 +72,10 @@ func firstPolicy(t *rapid.T, g *history.Generator) admission.Policy {
 		} else if g.Uses(history.Adaptive) {
 			b.AdaptiveMin, b.Capacity = 1, 2
 		}
+		conflicts := func(o admission.BucketPolicy) bool { return o.AllTenants && (o.Key != b.Key || o.Categories != "") }
+		if !slices.ContainsFunc(policy.Pools[0].Buckets, conflicts) && rapid.Bool().Draw(t, "all_tenants") {
+			b.AllTenants, b.AdaptiveMin = true, 0
+		}
 		policy.Pools[0].Buckets = append(policy.Pools[0].Buckets, b)
 	}
 	return policy

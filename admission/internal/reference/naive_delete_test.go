@@ -87,6 +87,11 @@ func (n *naive) erase(p *naivePool, tenant string) {
 	n.requests = deleteIf(n.requests, func(r naiveRequest) bool { return r.pool == p && r.owner() == tenant })
 	p.schedules = deleteIf(p.schedules, func(r naiveSchedule) bool { return r.owner == tenant })
 	p.keys = deleteIf(p.keys, func(k *naiveKey) bool { return k.tenant == tenant })
+	for _, k := range p.keys {
+		if k.payer == tenant { // the others' usage of a shared value stays
+			k.payer = ""
+		}
+	}
 	p.pausedGroups = deleteIf(p.pausedGroups, func(g naiveGroup) bool { return g.tenant == tenant })
 	p.periods = deleteIf(p.periods, func(op admission.SetBillingPeriod) bool { return op.Tenant == tenant })
 	p.puts = deleteIf(p.puts, func(row admission.TenantPolicy) bool { return row.ID == tenant })

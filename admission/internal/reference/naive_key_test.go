@@ -14,7 +14,8 @@ import (
 // naiveKey is a KEY bucket of one tenant and value. It is never dropped.
 type naiveKey struct {
 	*naiveBucket
-	name, tenant, value string
+	// tenant is empty in an all_tenants bucket. payer is the tenant for whom the value counts towards limits.keys.
+	name, tenant, value, payer string
 	// checkAt is when it was last foretold to be full, at most an hour ahead. Until it
 	// is found full it counts towards limits.keys. It is 0 for one that does not count.
 	checkAt admission.Instant
@@ -52,13 +53,19 @@ func (p *naivePool) keysOf(b admission.BucketPolicy) []*naiveKey {
 
 // key is the KEY bucket that a tenant's keys select, new if need be.
 func (p *naivePool) key(b admission.BucketPolicy, tenant string, keys admission.Keys) *naiveKey {
-	value := keyValues(keys)[b.Key]
+	value, payer := keyValues(keys)[b.Key], tenant
+	if b.AllTenants {
+		tenant = ""
+	}
 	for _, k := range p.keysOf(b) {
 		if k.tenant == tenant && k.value == value {
+			if k.checkAt == 0 { // whoever makes it count has looked it up last
+				k.payer = payer
+			}
 			return k
 		}
 	}
-	k := &naiveKey{naiveBucket: newNaiveBucket(), name: b.Name, tenant: tenant, value: value}
+	k := &naiveKey{naiveBucket: newNaiveBucket(), name: b.Name, tenant: tenant, value: value, payer: payer}
 	p.keys = append(p.keys, k)
 	return k
 }
@@ -120,7 +127,7 @@ func (n *naive) changeKeys(old, now *naivePool) {
 			continue
 		}
 		was, terms := old.bucketTerms(j, k.tenant), now.bucketTerms(i, k.tenant)
-		if was.concurrent != terms.concurrent {
+		if was.concurrent != terms.concurrent || old.policy.Buckets[j].AllTenants != now.policy.Buckets[i].AllTenants {
 			continue
 		}
 		if terms.concurrent { // it is counted anew
@@ -156,7 +163,7 @@ func (p *naivePool) keyRoom(op *admission.Acquire) (all []naiveLimit) {
 
 // keysFull reports whether a value is new to a KEY bucket that has no room for it.
 func (p *naivePool) keysFull(b admission.BucketPolicy, tenant string, keys admission.Keys) bool {
-	owners := ownersOf(deleteIf(p.keysOf(b), func(k *naiveKey) bool { return k.checkAt == 0 }), func(k *naiveKey) string { return k.tenant })
+	owners := ownersOf(deleteIf(p.keysOf(b), func(k *naiveKey) bool { return k.checkAt == 0 }), func(k *naiveKey) string { return k.payer })
 	return crowded(owners, tenant, p.policy.Limits.Keys, whole) && p.key(b, tenant, keys).checkAt == 0
 }
 
