@@ -29,7 +29,7 @@ func (c *census) checkValueLines(p *pool) {
 	parked, holds := 0, 0
 	for _, w := range all {
 		f, ticket, key := w.flow(), w.ticket(), w.ticket().Key
-		if ticket.Missed && w.parking().forKey() || w.waiter != nil && ticket.Kept != "" {
+		if ticket.Missed && w.parking().forKey() || ticket.Kept != "" {
 			keepers[f.tenant]++
 		}
 		if w.parking().onValue() {

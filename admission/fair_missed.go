@@ -13,7 +13,7 @@ import (
 // So work that could not use the key's tokens at its turn is marked as having "missed" them (TicketRow.Missed). When it waits
 // for the key again, it is a "keeper": it keeps room in its lock from its tenant's later work. In the line for an all_tenants
 // value, it also keeps its cost in its tenant's buckets, and the tenant's last slot. Only the tenant pays for that, and only
-// until its next turn. A waiter also keeps that slot while its ticket holds tokens. Each of those limits is kept for one keeper at a time.
+// until its next turn. Work also keeps that slot while its ticket holds tokens. Each of those limits is kept for one keeper at a time.
 
 // keyedWork is a ready queue or a waiter. seq is its order of arrival at its lock and its keys.
 type keyedWork struct {
@@ -128,7 +128,7 @@ func (w keyedWork) indexTurn(n int) {
 func (w keyedWork) indexKeeper(n int) {
 	f := w.flow()
 	t := f.tenant
-	if w.waiter != nil && w.ticket().Kept != "" { // or the tenant's later work could take the slot at each of its turns
+	if w.ticket().Kept != "" { // or the tenant's later work could take the slot at each of its turns
 		setOrDelete(t.pool.keepers, keeper{tenantKey{tenant: t}, f.lane.name, w}, n > 0)
 		t.keepers += n
 		return
@@ -193,6 +193,9 @@ func (f *flow) lockKeptByKeeper(n *need, now Instant) bool {
 // slotKeeperAhead returns the keeper that has one of the tenant's slots ahead of n, under a cap on the lanes from rank down.
 func (f *flow) slotKeeperAhead(n *need, rank int, now Instant) (keyedWork, bool) {
 	w, ok := f.keeperAhead(n, keyID{}, n.seq, now)
+	if ok && w.flow() == f && w.source() == n.source() && !w.parking().parked() { // n is the keeper, or is in its queue
+		return w, false
+	}
 	return w, ok && w.flow().lane.rank >= rank && w.source() != fromRateWaiters
 }
 

@@ -246,9 +246,6 @@ func (r *run) keepAsking(s *stream, random *rand.Rand) {
 
 func (r *run) take(s *stream) {
 	part := admission.TakePart{Tenant: s.tenant, Category: s.category, Buckets: []string{scarce}, Tokens: r.world.tokens(s)}
-	if r.world.sharesValue() {
-		part.Key = s.host
-	}
 	op := &admission.Take{Pool: poolName, Parts: []admission.TakePart{part}}
 	result, final := r.state.DecideTake(r.instant(), op)
 	if !final {

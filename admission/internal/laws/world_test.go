@@ -172,7 +172,7 @@ var queuedModes = []mode{wait, due}
 // allModes returns every way to ask for the scarce resource.
 func (w *world) allModes() []mode {
 	modes := []mode{wait, wait, due, due, try}
-	if b := w.bucket(); b != nil && !b.PerPermit {
+	if b := w.bucket(); b != nil && !b.PerPermit && !b.AllTenants { // no Envoy rule may name an all_tenants bucket
 		modes = append(modes, take)
 	}
 	return modes

@@ -189,7 +189,7 @@ func (k *naiveKey) backsOff(terms naiveTerms, at admission.Instant) bool {
 // termsFor is bucketTerms for a request with keys.
 func (p *naivePool) termsFor(i int, tenant string, keys admission.Keys) naiveTerms {
 	terms := p.bucketTerms(i, tenant)
-	if b := p.policy.Buckets[i]; b.Scope == admission.ScopeKey {
+	if b := p.policy.Buckets[i]; b.Scope == admission.ScopeKey && !b.AllTenants {
 		own := p.terms(tenant).Buckets
 		terms.capacity = orElse(own[b.Name+"/"+keyValues(keys)[b.Key]].Capacity, orElse(own[b.Name].Capacity, b.Capacity))
 		terms.ofKey = true

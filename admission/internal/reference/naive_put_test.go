@@ -178,7 +178,7 @@ const fits = "-"
 // misfit is the field of a tenant's own numbers that does not fit the bucket
 // of that name, empty if all of them don't.
 func (p *naivePool) misfit(name string, o admission.BucketOverride) string {
-	if b := p.keyBucket(name); b != nil && b.Refill == 0 && b.AdaptiveMin == 0 && !b.Blocked && o == (admission.BucketOverride{Capacity: o.Capacity}) {
+	if b := p.keyBucket(name); b != nil && b.Refill == 0 && b.AdaptiveMin == 0 && !b.Blocked && !b.AllTenants && o == (admission.BucketOverride{Capacity: o.Capacity}) {
 		return fits
 	}
 	for _, b := range p.policy.Buckets {
