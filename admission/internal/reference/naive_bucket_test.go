@@ -52,17 +52,22 @@ type naiveTerms struct {
 	blocked, oneShot    bool
 	calendar            *naiveCalendar // nil without a window
 	sliding, concurrent bool
-	// adaptiveMin is 0 unless it is adaptive. shared means that its scope is POOL.
+	// adaptiveMin is 0 unless it is adaptive. shared is sharedByAll.
 	adaptiveMin int64
 	shared      bool
 	// ofKey means that the capacity is that of one key.
 	ofKey bool
 }
 
+// sharedByAll reports whether every tenant takes from the same tokens.
+func sharedByAll(b admission.BucketPolicy) bool {
+	return b.Scope == admission.ScopePool || b.AllTenants
+}
+
 // bucketTerms are the terms of the pool's i-th bucket for a tenant.
 func (p *naivePool) bucketTerms(i int, tenant string) naiveTerms {
 	b := p.policy.Buckets[i]
-	terms := naiveTerms{b.Capacity, b.Refill, b.Period, b.Blocked, b.OneShot, p.calendar(b), b.Sliding, b.Concurrent, b.AdaptiveMin, b.Scope == admission.ScopePool, false}
+	terms := naiveTerms{b.Capacity, b.Refill, b.Period, b.Blocked, b.OneShot, p.calendar(b), b.Sliding, b.Concurrent, b.AdaptiveMin, sharedByAll(b), false}
 	if b.Scope != admission.ScopeTenant {
 		return terms
 	}

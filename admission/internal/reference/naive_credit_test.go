@@ -18,6 +18,8 @@ func (n *naive) credit(op *admission.CreditBucket, got *admission.CreditResult) 
 	}
 	policy := p.policy.Buckets[i]
 	switch {
+	case policy.AllTenants:
+		return &admission.CreditResult{Err: &admission.Error{Reason: admission.InvalidField, Field: "bucket"}}
 	case (op.Tenant == "") != (policy.Scope == admission.ScopePool):
 		return &admission.CreditResult{Err: &admission.Error{Reason: admission.InvalidField, Field: "tenant"}}
 	case (op.Key != "") != (policy.Scope == admission.ScopeKey):

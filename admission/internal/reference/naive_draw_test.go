@@ -90,7 +90,7 @@ func (b naiveDraw) refusal() admission.Reason {
 // bucketLimit is a bucket as a limit.
 func (n *naive) bucketLimit(b naiveDraw) naiveLimit {
 	l := naiveLimit{reason: b.refusal(), short: b.rate(), bucket: true, Limit: admission.Limit{
-		Name: b.policy.Name, Scope: b.policy.Scope, Capacity: b.terms.capacity, Used: b.allUsed(b.terms, b.now), Asked: b.asked,
+		Name: b.policy.Name, Scope: b.policy.Scope, AllTenants: b.policy.AllTenants, Capacity: b.terms.capacity, Used: b.allUsed(b.terms, b.now), Asked: b.asked,
 		Reserve: b.leave, RetryAfter: admission.Absent, Holders: int64(len(b.holders)), Refundable: n.refundable(b),
 	}}
 	if b.tooSmall() {

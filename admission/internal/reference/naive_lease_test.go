@@ -203,7 +203,7 @@ func (n *naive) release(op *admission.Release) *admission.ReleaseResult {
 	if op.Outcome == admission.OutcomeThrottled && !adaptive {
 		throttled = p.throttled(op.Bucket)
 		if tenantOnly {
-			throttled = deleteIf(throttled, func(i int) bool { return p.pool.policy.Buckets[i].Scope == admission.ScopePool })
+			throttled = deleteIf(throttled, func(i int) bool { return sharedByAll(p.pool.policy.Buckets[i]) })
 		}
 		ignored = op.Bucket != "" && len(throttled) == 0
 	}

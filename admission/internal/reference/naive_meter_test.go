@@ -138,7 +138,7 @@ func (n *naive) settlePermit(p *naivePermit, op *admission.Release, tenantOnly b
 		}
 		switch {
 		case actual > c.amount:
-			if !tenantOnly || b.Scope != admission.ScopePool {
+			if !tenantOnly || !sharedByAll(b) {
 				c.bucket.overspend(terms, n.t, actual-c.amount)
 			}
 		case p.asked > 0 && terms.sliding:
@@ -191,7 +191,7 @@ func (n *naive) observe(p *naivePermit, observed admission.Amounts, tenantOnly b
 	for i, b := range p.pool.policy.Buckets {
 		c, charged := p.chargeIn(i)
 		left, told := unused[b.Name]
-		if !charged || !told || b.Concurrent || tenantOnly && b.Scope == admission.ScopePool {
+		if !charged || !told || b.Concurrent || tenantOnly && sharedByAll(b) {
 			continue
 		}
 		if delete(unused, b.Name); p.over(c) {

@@ -212,7 +212,7 @@ func (n *naive) levelOf(p *naivePool, i int, tenant, lane string, keys admission
 	policy, b, terms := p.policy.Buckets[i], p.bucketFor(i, tenant, keys), p.termsFor(i, tenant, keys)
 	terms = b.limited(terms, charge, at)
 	level := admission.TakeLevel{
-		Bucket: policy.Name, Scope: policy.Scope, Capacity: terms.capacity, Refill: terms.refill, Period: terms.period,
+		Bucket: policy.Name, Scope: policy.Scope, AllTenants: policy.AllTenants, Capacity: terms.capacity, Refill: terms.refill, Period: terms.period,
 	}
 	if terms.sliding {
 		level.Refill = terms.capacity
