@@ -90,6 +90,7 @@ func (s *State) parkWaiter(w *waiter) {
 // park moves a waiter out of its queue, or back to its original position if to is zero.
 func (wl *waitList) park(w *waiter, to parking) {
 	was, ticketed := w.row.parking, w.row.ticket.Key != ""
+	w.work().returnTicket(to)
 	wl.deactivate(w)
 	if w.row.parked() && (w.Keys != "" || w.lock != nil) && w.flow.lane.pool.agesByKey() {
 		wl.writeWaiter(w).freedAt = wl.t

@@ -25,7 +25,7 @@ func (c *census) checkValueLines(p *pool) {
 		flow   *flow
 		source source
 	}
-	seats, kept, keepers := map[seatID]lineSeat{}, map[*laneLine]map[string]int64{}, map[*tenant]int{}
+	seats, kept, keepers := map[seatID]lineSeat{}, map[*laneLine]map[keptIn]int64{}, map[*tenant]int{}
 	parked, holds := 0, 0
 	for _, w := range all {
 		f, ticket, key := w.flow(), w.ticket(), w.ticket().Key
@@ -60,7 +60,7 @@ func (c *census) checkValueLines(p *pool) {
 		}
 		for bucket, n := range ticket.Kept.All() {
 			of := kept[line.in(f.lane)]
-			putIn(&of, bucket, of[bucket]+n)
+			putIn(&of, keptIn{bucket, ticket.Yields}, of[keptIn{bucket, ticket.Yields}]+n)
 			kept[line.in(f.lane)] = of
 		}
 	}
@@ -84,7 +84,7 @@ func (c *census) checkValueLines(p *pool) {
 		c.checkTurnRow(v, l.row())
 		for _, in := range l.lanes {
 			own := maps.Clone(in.kept)
-			maps.DeleteFunc(own, func(_ string, n int64) bool { return n == 0 })
+			maps.DeleteFunc(own, func(_ keptIn, n int64) bool { return n == 0 })
 			c.equal("kept tokens", fmt.Sprint(own), fmt.Sprint(kept[in]))
 			c.equal("waiting turns", in.waiting, waiting[in])
 			c.checkTurnRow(v, in.row())

@@ -97,7 +97,7 @@ func (d *dispatch) head(f *flow) (*dueJob, bool) {
 func (d *dispatch) claim(q *poll, f *flow, e *dueJob) {
 	u, room, from := e.usage(), d.roomIn(q, f, e), e.queue
 	shared := d.seat(q, f, e)
-	from.work().chargeTicket()
+	from.work().useTicket()
 	jobs := []*dueJob{d.beginAttempt(f, e)}
 	for int64(len(jobs)) < room {
 		e, ok := d.head(f)

@@ -270,6 +270,7 @@ func (x *dueIndex) afterClaim(q *queue) {
 	if q.row == nil {
 		return
 	}
+	next := q.work().nextTurn(x.t)
 	q.indexKeys(false)
 	q.work().indexTurn(-1)
 	x.seq++
@@ -277,7 +278,7 @@ func (x *dueIndex) afterClaim(q *queue) {
 	q.row.ticket = TicketRow{}
 	q.indexKeys(true)
 	q.work().indexTurn(1)
-	x.parkOnKey(q)
+	x.joinLine(q, cmp.Or(q.keyParking(nil, x.t), next))
 }
 
 // signalKeys schedules a recheck of the queues that wait for q's lock key or request keys; see tenant.signal.

@@ -86,6 +86,7 @@ func (x *dueIndex) park(q *queue, to parking) {
 	if stays := was.onKey() && to.onKey() && q.keyLineItem(was) == q.keyLineItem(to); to.parked() && !stays {
 		defer q.signalKeys() // the queues behind it may not share its new reason to wait
 	}
+	q.work().returnTicket(to)
 	n := q.counted
 	x.countDue(q, -n)
 	x.retract(q)

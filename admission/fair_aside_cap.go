@@ -58,11 +58,11 @@ func (setAsideRule) slotKeepers(t *tenant, now Instant) (first []slotKeeper) {
 
 // lateKeeper reports whether a source's first job or waiter may reserve a slot. It must be late (see flow.late), have
 // its TENANT tokens, and gain from holding later work back (see flow.accumulates). A job must also have a worker, and a
-// waiter must need a narrow POOL bucket (see narrowTokensAt).
+// waiter must need a narrow POOL bucket (see narrowTokensAt) or an all_tenants bucket.
 func (f *flow) lateKeeper(src source, sums *ownSums, now Instant) (slotKeeper, bool) {
 	n := f.headNeed(src)
 	tokensAt, narrow := f.narrowTokensAt(&n.Usage, now)
-	slotHelps, ownLane := narrow.Any(), true
+	slotHelps, ownLane := narrow.Any() || f.needsSharedValue(&n.Usage, now), true
 	if src == fromJobs {
 		// A busy worker may not poll again for a long time, so only lower lanes are made to wait for one.
 		lease := f.leaseFor(src, now)

@@ -68,7 +68,7 @@ func (d *dispatch) serveAll() (changed bool) {
 		changed = true
 		d.shedExhausted(d.pool)
 		d.parkHeld()
-		if d.issueTickets() {
+		if d.issueNext() {
 			d.parkHeld()
 		}
 	}
@@ -242,7 +242,7 @@ func (d *dispatch) serveWaiter(at position) {
 	d.s.fair.notePassedOver(f)
 	d.s.fair.setTokensDue(f, at.Source, 0)
 	d.s.fair.endRepeatedWait(f)
-	w.work().chargeTicket()
+	w.work().useTicket()
 	result := d.s.endWait(w, Decision{})
 	d.s.recordGrant(d.s.grant(f, grantSpec{requestTerms: w.requestTerms}), w.requestID, w.digest, &result.Decision)
 	d.reorderPending(f.tenant)

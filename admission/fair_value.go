@@ -2,11 +2,9 @@ package admission
 
 import (
 	"cmp"
-	"slices"
 
 	"github.com/admitd/admit/admission/internal/collection"
 	"github.com/admitd/admit/admission/internal/limit"
-	"github.com/admitd/admit/admission/internal/logtime"
 )
 
 // A KEY bucket with all_tenants has one row for each value, such as a host, whatever the tenant. If the work for a busy
@@ -51,6 +49,8 @@ type valueLine struct {
 	// at is when to issue a ticket or end a hold. It may be too early, but never too late.
 	at      Instant
 	changed bool
+	// served is the TicketRow.Issued of the latest ticket that led to a grant.
+	served Instant
 }
 
 // laneLine is one lane's part of a valueLine.
@@ -62,8 +62,14 @@ type laneLine struct {
 	floor          int64
 	seq            uint64
 	turns, waiting int
-	// kept has the tokens that the lane's tickets hold, by bucket name.
-	kept map[string]int64
+	// kept has the tokens that the lane's tickets hold.
+	kept map[keptIn]int64
+}
+
+// keptIn names a bucket, and whether tickets hold its tokens only from lower lanes; see TicketRow.Yields.
+type keptIn struct {
+	bucket string
+	yields bool
 }
 
 type turnID struct {
@@ -117,8 +123,12 @@ func turnLess(a, b *turn) bool {
 	return cmp.Or(cmp.Compare(a.tag-b.tag, 0), cmp.Compare(a.seq, b.seq), cmp.Compare(a.tenant.id, b.tenant.id)) < 0
 }
 
+func compareValues(a, b *valueLine) int {
+	return cmp.Or(cmp.Compare(a.name, b.name), cmp.Compare(a.value, b.value))
+}
+
 func valueTimerLess(a, b *valueLine) bool {
-	return cmp.Or(cmp.Compare(a.at, b.at), cmp.Compare(a.name, b.name), cmp.Compare(a.value, b.value)) < 0
+	return cmp.Or(cmp.Compare(a.at, b.at), compareValues(a, b)) < 0
 }
 
 // onValue reports whether the work is parked in the line for a value of p.key.
@@ -132,6 +142,10 @@ func (f *flow) valueParking(n *need, b *limit.Bucket, now Instant) parking {
 	if f.hasTicket(n, f.lane.pool.values.lineOf(b)) && f.lacksTokensUntil(&n.Usage, now, now.Add(fillTime(b))) {
 		return parking{} // the line would save up tokens for it again and again, in vain
 	}
+	return parkingOnValue(b)
+}
+
+func parkingOnValue(b *limit.Bucket) parking {
 	return parking{key: b.Key(), ParkingRow: ParkingRow{Shared: true, Reason: uint8(rateReasonOf(b))}}
 }
 
@@ -139,6 +153,16 @@ func (f *flow) valueParking(n *need, b *limit.Bucket, now Instant) parking {
 // is true of every tenant's job for it at once, so a dispatch parks only as many as parkLimit allows.
 func (f *flow) firstNeedsLine(now Instant) bool {
 	return f.tenant.keyedJobs > 0 && !f.ring.empty() && f.firstQueue().keyParking(nil, now).onValue()
+}
+
+// needsSharedValue reports whether the usage takes from an all_tenants bucket.
+func (f *flow) needsSharedValue(u *limit.Usage, now Instant) bool {
+	for b := range f.buckets(now).Buckets(limit.KeyScope, u) {
+		if b.AllTenants() && b.Charge() > 0 {
+			return true
+		}
+	}
+	return false
 }
 
 // hasTicket reports whether n has a ticket of the line, which may be nil.
@@ -183,13 +207,13 @@ func (f *flow) behindOnValue(n *need, b *limit.Bucket, asked int64, now Instant)
 	if first := line.firstWaiting(); first != nil && first.lane.rank <= rank {
 		return !v.spares(line, b, asked, now)
 	}
-	kept := line.kept(b, rank)
+	kept := line.kept(b, f.lane.rank, rank < f.lane.rank)
 	return kept > 0 && b.Shortage(asked, kept) != limit.None
 }
 
 // spares reports whether the line waits for another bucket of the value, and b has the asked tokens beyond what it needs.
 func (v *valueLines) spares(l *valueLine, b *limit.Bucket, asked int64, now Instant) bool {
-	kept := l.kept(b, MaxLanes)
+	kept := l.kept(b, 2*MaxLanes, false)
 	if !b.Gives(asked, kept) {
 		return false
 	}
@@ -224,11 +248,15 @@ func (l *valueLine) firstWaiting() (first *laneLine) {
 	return first
 }
 
-// kept returns the tokens that tickets hold in a bucket, in the lanes down to rank.
-func (l *valueLine) kept(b *limit.Bucket, rank int) (tokens int64) {
+// kept returns the tokens that tickets hold in a bucket from work in the lane with that rank. Work that has a ticket itself
+// leaves none to its own lane.
+func (l *valueLine) kept(b *limit.Bucket, rank int, ticketed bool) (tokens int64) {
 	for _, in := range l.lanes {
-		if in.lane.rank <= rank {
-			tokens += in.kept[b.Name()]
+		if in.lane.rank < rank {
+			tokens += in.kept[keptIn{b.Name(), true}]
+		}
+		if in.lane.rank < rank || (in.lane.rank == rank && !ticketed) {
+			tokens += in.kept[keptIn{b.Name(), false}]
 		}
 	}
 	return tokens
@@ -242,197 +270,4 @@ func (t *turn) seat(f *flow, src source) *lineSeat {
 		}
 	}
 	return nil
-}
-
-// indexInLine adds work that is parked on a value, or has a ticket for it, to the value's line if n is 1, and removes it
-// if n is -1. It ignores other work.
-func (w keyedWork) indexInLine(n int) {
-	at, ticket := w.parking(), w.ticket()
-	if !at.onValue() && ticket.Key == "" {
-		return
-	}
-	f, src := w.flow(), w.source()
-	v := &f.lane.pool.values
-	t := v.turnFor(w, cmp.Or(ticket.Key, at.key))
-	if t.seat(f, src) == nil {
-		t.seats = append(t.seats, lineSeat{flow: f, source: src})
-	}
-	seat, line := t.seat(f, src), t.in.line
-	switch {
-	case ticket.Key == "":
-		seat.parked += n
-		setOrDelete(v.parked, lineWork{line.num, f.num, src, 0, w}, n > 0)
-	case n > 0:
-		seat.ticket = w.seq
-	default:
-		seat.ticket = 0
-	}
-	if ticket.Kept != "" {
-		setOrDelete(v.holds, lineWork{line: line.num, until: ticket.Until, keyedWork: w}, n > 0)
-	}
-	for bucket, tokens := range ticket.Kept.All() {
-		putIn(&t.in.kept, bucket, t.in.kept[bucket]+int64(n)*tokens)
-	}
-	if w.queue != nil {
-		f.tenant.chargeJobs(int64(n) * valueLineBytes)
-	}
-	t.seats = slices.DeleteFunc(t.seats, func(s lineSeat) bool { return s.parked == 0 && s.ticket == 0 })
-	if len(t.seats) == 0 { // the work often returns in the same log entry, and then keeps its tenant's tag
-		v.emptied = append(v.emptied, t)
-	}
-	v.setWaiting(t, slices.ContainsFunc(t.seats, lineSeat.waits))
-	v.markChanged(line)
-}
-
-// turnFor returns the turn of the work's tenant in the line for the work's value of a key, and creates what is missing.
-// A new turn goes behind those that wait, unless the work has had a turn that it could not use.
-func (v *valueLines) turnFor(w keyedWork, key string) *turn {
-	f, id := w.flow(), keyID{name: key}
-	id.value, _ = w.keys().Get(key)
-	line := v.byValue[id]
-	if line == nil {
-		v.nums++
-		line = &valueLine{keyID: id, num: v.nums, at: logtime.Never}
-		putIn(&v.byValue, id, line)
-		if stored, ok := v.rows.Get(line.row()); ok {
-			v.setTimer(line, stored.At)
-		}
-		v.rows.Set(line.row())
-	}
-	in := line.in(f.lane)
-	if in == nil {
-		v.nums++
-		in = &laneLine{line: line, lane: f.lane, num: v.nums}
-		line.lanes = append(line.lanes, in)
-		stored, _ := v.rows.Get(in.row())
-		in.floor, in.seq = stored.Tag, stored.Seq
-	}
-	t := v.turns[turnID{in, f.tenant}]
-	if t != nil {
-		return t
-	}
-	t = &turn{turnID: turnID{in, f.tenant}, tag: in.floor}
-	putIn(&v.turns, t.turnID, t)
-	in.turns++
-	if stored, ok := v.rows.Get(t.row()); ok { // only in a restore
-		t.tag, t.seq = stored.Tag, stored.Seq
-	} else if w.ticket().Missed {
-		v.store(t)
-	} else {
-		v.charge(t, w)
-	}
-	return t
-}
-
-// charge moves a turn back by what a grant to the work costs in the pool's fairness unit, over its tenant's weight.
-func (v *valueLines) charge(t *turn, w keyedWork) {
-	f, waited := w.flow(), t.waiting
-	v.setWaiting(t, false)
-	t.catchUp()
-	t.in.seq++
-	t.tag, t.seq = t.tag+f.amountOf(new(w.usage()), f.kind())/f.tenant.config.weight, t.in.seq
-	v.store(t)
-	v.setWaiting(t, waited)
-}
-
-// catchUp raises the tag to the floor, so that a tenant earns no credit while it has nothing waiting.
-func (t *turn) catchUp() {
-	if t.tag-t.in.floor < 0 {
-		t.tag = t.in.floor
-	}
-}
-
-func (v *valueLines) setWaiting(t *turn, waits bool) {
-	switch {
-	case waits == t.waiting:
-		return
-	case waits:
-		t.in.waiting++
-	default:
-		t.in.waiting--
-	}
-	t.waiting = waits
-	setOrDelete(v.waiting, t, waits)
-}
-
-func (v *valueLines) store(t *turn) {
-	v.rows.Set(t.row())
-	v.rows.Set(t.in.row())
-}
-
-func (v *valueLines) setTimer(l *valueLine, at Instant) {
-	if at == l.at {
-		return
-	}
-	v.timers.Delete(l)
-	l.at = at
-	setOrDelete(v.timers, l, at != logtime.Never)
-	v.rows.Set(l.row())
-}
-
-// nextTimer returns the earliest timer of any line, or Never.
-func (v *valueLines) nextTimer() Instant {
-	if len(v.byValue) > 0 {
-		if l, ok := v.timers.Min(); ok {
-			return l.at
-		}
-	}
-	return logtime.Never
-}
-
-// markChanged has the line's timer computed again.
-func (v *valueLines) markChanged(l *valueLine) {
-	if l != nil && !l.changed {
-		l.changed = true
-		v.changed = append(v.changed, l)
-	}
-}
-
-// signal is markChanged for the lines of these keys, whose tokens may have come back early.
-func (v *valueLines) signal(keys Keys) {
-	if len(v.byValue) == 0 {
-		return
-	}
-	for name, value := range keys.All() {
-		v.markChanged(v.byValue[keyID{name, value}])
-	}
-}
-
-// signalAll is signal for every line.
-func (v *valueLines) signalAll() {
-	//unordered: each line's timer is computed by itself
-	for _, l := range v.byValue {
-		v.markChanged(l)
-	}
-}
-
-// settle ends a log entry. It drops the turns and lines that have no work left, and updates the other lines' timers.
-func (v *valueLines) settle(now Instant) {
-	if len(v.changed)+len(v.emptied) == 0 {
-		return
-	}
-	v.updateTimers(now)
-	for _, t := range v.emptied {
-		if len(t.seats) == 0 && v.turns[t.turnID] == t {
-			v.drop(t)
-		}
-	}
-	clear(v.emptied)
-	v.emptied = v.emptied[:0]
-}
-
-func (v *valueLines) drop(t *turn) {
-	in, line := t.in, t.in.line
-	delete(v.turns, t.turnID)
-	v.rows.Delete(t.row())
-	in.turns--
-	if in.turns > 0 {
-		return
-	}
-	v.rows.Delete(in.row())
-	line.lanes = slices.DeleteFunc(line.lanes, func(other *laneLine) bool { return other == in })
-	if len(line.lanes) == 0 {
-		v.rows.Delete(line.row())
-		delete(v.byValue, line.keyID)
-	}
 }

@@ -1,6 +1,7 @@
 package admission
 
 import (
+	"slices"
 	"time"
 
 	"github.com/admitd/admit/admission/internal/collection"
@@ -61,7 +62,7 @@ func (l *valueLine) eachBucket(w keyedWork, now Instant, visit func(*limit.Bucke
 func (l *valueLine) tokensAt(w keyedWork, now Instant) Instant {
 	at := now
 	l.eachBucket(w, now, func(b *limit.Bucket) {
-		switch kept := l.kept(b, w.flow().lane.rank); {
+		switch kept := l.kept(b, w.flow().lane.rank, false); {
 		case b.Shortage(0, 0) == limit.Blocked: // the work must leave the line, to be reported as blocked
 		case b.TooSmall(b.Charge(), kept):
 			at = logtime.Never
@@ -86,8 +87,25 @@ func (v *valueLines) updateTimers(now Instant) {
 	v.changed = v.changed[:0]
 }
 
-// issueTickets lets each line whose timer is due issue tickets, until one has a hold. It reports whether any did. A line
-// thus usually sees one grant before its next ticket, which lets a heavy tenant have several turns in a row.
+// issueNext runs after a grant, so that a value's next work competes for the next slot. It skips the lines in which a ticket
+// still holds tokens: that ticket's tenant may have the next turn too. It reports whether it issued any.
+func (d *dispatch) issueNext() (issued bool) {
+	v := &d.pool.values
+	if len(v.changed) == 0 {
+		return false
+	}
+	lines := slices.SortedFunc(slices.Values(v.changed), compareValues)
+	v.updateTimers(d.s.t)
+	for _, l := range lines {
+		if l.at <= d.s.t && d.tickets < ticketLimit && v.firstHold(l).until == logtime.Never {
+			d.tickets++
+			issued = d.issueFrom(l) || issued
+		}
+	}
+	return issued
+}
+
+// issueTickets lets each line whose timer is due issue tickets, until one has a hold. It reports whether any did.
 func (d *dispatch) issueTickets() (issued bool) {
 	v := &d.pool.values
 	if len(v.byValue) == 0 || (len(d.polls) == 0 && d.pool.waiting == 0 && !d.acquires) { // nobody could use a ticket
@@ -117,9 +135,26 @@ func (d *dispatch) endHolds(l *valueLine) {
 	for first := v.firstHold(l); first.until <= d.s.t && d.tickets < ticketLimit; first = v.firstHold(l) {
 		d.tickets++
 		ticket := first.ticket()
-		ticket.Kept, ticket.Missed = "", first.waiter != nil
+		if first.outranksOwedLanes(d.polls, d.s.t) {
+			ticket.Until, ticket.Yields = d.s.t.Add(reserve.RecheckAfter), true
+		} else {
+			ticket.Kept, ticket.Yields, ticket.Missed = "", false, first.waiter != nil
+		}
 		d.s.setTicket(first.keyedWork, ticket)
 	}
+}
+
+// outranksOwedLanes reports whether work whose hold has ended goes on holding its tokens from lower lanes, because it waits
+// only for a slot or a poll. A lane that is owed its min_share gets those first, and would otherwise take the tokens each time.
+func (w keyedWork) outranksOwedLanes(polls []*poll, now Instant) bool {
+	f := w.flow()
+	p := f.lane.pool
+	if len(p.sharing) == 0 || p.sharing[len(p.sharing)-1].rank <= f.lane.rank || !f.row.sources[w.source()].state.queued() {
+		return false
+	}
+	var l limitList
+	l.start(f, &need{Usage: w.usage()}, laneYield|poolTokens, now)
+	return (w.waiter != nil || f.wantedBy(polls, now)) && l.firstReason() == ReasonNone
 }
 
 func (d *dispatch) issueFrom(l *valueLine) (issued bool) {
@@ -166,7 +201,7 @@ func (d *dispatch) issue(t *turn, w keyedWork) (holds bool) {
 	}
 	ticket.Missed = hold == 0
 	if hold > 0 {
-		ticket.Kept, ticket.Until = NewAmounts(tokens), d.s.t.Add(hold)
+		ticket.Kept, ticket.Issued, ticket.Until = NewAmounts(tokens), d.s.t, d.s.t.Add(hold)
 		v.charge(t, w)
 	}
 	d.s.setTicket(w, ticket)
@@ -183,19 +218,52 @@ func fillTime(b *limit.Bucket) time.Duration {
 
 // expectsWorker reports whether a worker polls for the flow's jobs, or is expected to.
 func (f *flow) expectsWorker(polls []*poll, now Instant) bool {
-	for _, q := range polls {
-		if q.requests(f.lane) && q.mayServe(f) {
-			return true
-		}
-	}
-	return f.leased(now) || f.hasWorker(now)
+	return f.wantedBy(polls, now) || f.hasWorker(now)
 }
 
-// chargeTicket runs before a grant to the work. If its ticket never had a hold, its tenant pays for the turn now.
-func (w keyedWork) chargeTicket() {
-	if ticket := w.ticket(); ticket.Key != "" && ticket.Until == 0 {
-		v := &w.flow().lane.pool.values
-		v.charge(v.turnFor(w, ticket.Key), w)
+// wantedBy reports whether one of the polls, or a poll that waits, asks for the flow's jobs.
+func (f *flow) wantedBy(polls []*poll, now Instant) bool {
+	return f.leased(now) || slices.ContainsFunc(polls, func(q *poll) bool { return q.requests(f.lane) && q.mayServe(f) })
+}
+
+// useTicket runs before a grant to the work. If its ticket never had a hold, its tenant pays for the turn now.
+func (w keyedWork) useTicket() {
+	ticket := w.ticket()
+	if ticket.Key == "" {
+		return
+	}
+	v := &w.flow().lane.pool.values
+	t := v.turnFor(w, ticket.Key)
+	t.in.line.served = ticket.Issued
+	v.rows.Set(t.in.line.row())
+	if ticket.Until == 0 {
+		v.charge(t, w)
+	}
+}
+
+// nextTurn returns the parking for a queue that has used its ticket, if other tenants are in its line, or zero. Otherwise
+// the tokens that their tickets leave would go to whoever is first in the pool, and cost no turn.
+func (w keyedWork) nextTurn(now Instant) (to parking) {
+	key := w.ticket().Key
+	if key == "" {
+		return to
+	}
+	if in := w.flow().lane.pool.values.turnFor(w, key).in; in.turns > 1 {
+		in.line.eachBucket(w, now, func(b *limit.Bucket) { to = parkingOnValue(b) })
+	}
+	return to
+}
+
+// returnTicket runs before work is parked. Once a hold has ended, the line issues another ticket for the same tokens. If the
+// earlier ticket then takes them after all, the later one never had a chance, so its tenant gets the turn back.
+func (w keyedWork) returnTicket(to parking) {
+	ticket := w.ticket()
+	if ticket.Until == 0 || !to.onValue() {
+		return
+	}
+	v := &w.flow().lane.pool.values
+	if t := v.turnFor(w, ticket.Key); t.in.line.served < ticket.Issued {
+		v.moveTurn(t, t.tag-w.step(), t.seq)
 	}
 }
 

@@ -68,7 +68,7 @@ func (s *State) creditBucket(op *CreditBucket) *CreditResult {
 func (op *CreditBucket) checkScope(b *limit.Bucket) *Error {
 	if b.AllTenants() {
 		return &Error{Reason: InvalidField, Field: "bucket", Message: fmt.Sprintf(
-			"%q has all_tenants, so no tenant can be credited in it; raise its capacity in the policy instead", op.Bucket)}
+			"%q has all_tenants, so it cannot be credited or reset; raise its capacity in the policy instead", op.Bucket)}
 	}
 	check := func(field, value string, needed bool, kinds string) *Error {
 		switch {

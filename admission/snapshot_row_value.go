@@ -4,8 +4,8 @@ import "cmp"
 
 // This file has the stored form of the lines for all_tenants values; see fair_value.go.
 
-// TurnRow is the stored part of the line for one value of a key. The row without a Lane has the line's timer in At. A
-// row without a Tenant has a lane's floor in Tag, and its last Seq. The others are the tenants' turns.
+// TurnRow is the stored part of the line for one value of a key. The row without a Lane has the line's timer in At, and
+// valueLine.served in Tag. A row without a Tenant has a lane's floor in Tag, and its last Seq. The others are the tenants' turns.
 type TurnRow struct {
 	Pool, Key, Value, Lane, Tenant string
 	Tag                            int64
@@ -27,11 +27,14 @@ type TicketRow struct {
 	// Kept has the tokens that the ticket holds until Until, by bucket. Until is 0 if the ticket never had a hold.
 	Kept  Amounts
 	Until Instant
+	// Issued is when the hold began. Yields means that it has been extended, and now applies only to lower lanes.
+	Issued Instant
+	Yields bool
 	// Missed means that the work could not use its turn; see fair_missed.go.
 	Missed bool
 }
 
-func (l *valueLine) row() TurnRow { return TurnRow{Key: l.name, Value: l.value, At: l.at} }
+func (l *valueLine) row() TurnRow { return TurnRow{Key: l.name, Value: l.value, At: l.at, Tag: int64(l.served)} }
 
 func (l *laneLine) row() TurnRow {
 	return TurnRow{Key: l.line.name, Value: l.line.value, Lane: l.lane.name, Tag: l.floor, Seq: l.seq}

@@ -273,3 +273,73 @@ func TestBusyHostsRunAtTheirRateAndDelayNoOther(t *testing.T) {
 		}
 	}
 }
+
+// A ticket outlasts its hold while it waits for a slot or a shared call, so two are out for one token.
+func TestATenantThatLosesItsTokenToAnEarlierTicketKeepsItsTurn(t *testing.T) {
+	for tenants := 2; tenants <= 6; tenants++ {
+		c := newCrawl(t, due, 1, func(p *admission.PoolPolicy) {
+			p.Lanes[1].Batch = admission.BatchPolicy{Size: 20, Shared: true, Linger: 250 * time.Millisecond}
+		})
+		c.polls[0].op.Batch = true
+		for i := range tenants {
+			c.submit(200, fetch{tenant: fmt.Sprint("t", i), host: "x"})
+		}
+		got := c.count(time.Minute, byTenant)
+		even := len(c.granted) / tenants
+		for i := range tenants {
+			within(t, fmt.Sprintf("grants of tenant %d in %v", i, got), got[fmt.Sprint("t", i)], max(even-2, 10), even+2)
+		}
+	}
+}
+
+func oneAtATime(p *admission.PoolPolicy) {
+	p.Buckets[0].Refill, p.Buckets[0].Period, p.Buckets[0].Concurrent, p.Buckets[0].PerPermit = 0, 0, true, true
+}
+
+func TestTenantsTakeTurnsOnAConcurrentHostWhileSlotsAreScarce(t *testing.T) {
+	eachCrawlMode(t, func(t *testing.T, m mode) {
+		c := newCrawl(t, m, 1, oneAtATime, func(p *admission.PoolPolicy) { p.MaxActive = 4 })
+		c.submit(100, fetch{tenant: "a", host: "x", work: time.Second})
+		for i := range 300 {
+			c.submit(1, fetch{tenant: "other", host: fmt.Sprint("own", i), work: 5 * time.Second})
+		}
+		c.runUntil(c.now + 20*time.Second)
+		c.submit(100, fetch{tenant: "b", host: "x", work: time.Second})
+		got := c.count(100*time.Second, byTenant)
+		within(t, fmt.Sprint("grants of b in ", got), got["b"], max(got["a"]-2, 5), got["a"]+2)
+	})
+}
+
+func TestAnOwedLaneDoesNotTakeAHostFromUrgentWorkThatWaitsForASlot(t *testing.T) {
+	c := newCrawl(t, due, 1, oneAtATime, func(p *admission.PoolPolicy) { p.MaxActive, p.Lanes[1].MinShare = 10, 20 })
+	c.submit(300, fetch{tenant: "urgent", host: "x", category: "urgent", work: time.Second})
+	for i := range 400 {
+		c.submit(1, fetch{tenant: "other", host: fmt.Sprint("own", i), category: "urgent", work: 10 * time.Second})
+	}
+	c.submit(300, fetch{tenant: "bulk", host: "x", work: time.Second})
+	got := c.count(300*time.Second, byTenant)
+	within(t, fmt.Sprint("urgent grants in ", got), got["urgent"], 25, 300)
+	within(t, fmt.Sprint("bulk grants in ", got), got["bulk"], 0, 1)
+}
+
+func TestTenantsShareAHostEvenlyInSharedCalls(t *testing.T) {
+	c := newCrawl(t, due, 10, func(p *admission.PoolPolicy) {
+		p.Lanes[1].Batch = admission.BatchPolicy{Size: 20, Shared: true, Linger: 5 * tokenTime}
+	})
+	c.polls[0].op.Batch = true
+	c.submit(1000, fetch{tenant: "a", host: "x", work: tokenTime})
+	c.submit(1000, fetch{tenant: "b", host: "x", work: tokenTime})
+	got := c.count(time.Minute, byTenant)
+	within(t, fmt.Sprint("grants of a in ", got), got["a"], 295, 310)
+}
+
+// A sliding bucket frees its tokens in bursts, which waiters take before a poll returns for a second job.
+func TestJobsGetATurnInEachBurstBesideWaiters(t *testing.T) {
+	c := newCrawl(t, due, 10, func(p *admission.PoolPolicy) { p.Buckets[0].Refill, p.Buckets[0].Sliding = 0, true })
+	c.submit(1000, fetch{tenant: "jobs", host: "x"})
+	c.mode = wait
+	c.submit(1000, fetch{tenant: "waiters", host: "x"})
+	got := c.count(time.Minute, byTenant)
+	within(t, fmt.Sprint("grants of the jobs in ", got), got["jobs"], 60, 310)
+	within(t, fmt.Sprint("all grants in ", got), got["jobs"]+got["waiters"], 590, 610)
+}

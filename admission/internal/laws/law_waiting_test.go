@@ -3,6 +3,7 @@ package laws
 import (
 	"fmt"
 	"math/rand/v2"
+	"strings"
 	"testing"
 	"time"
 
@@ -20,6 +21,10 @@ func noUselessWaiting(t *trial) error {
 	}
 	w, stuck, others := draw(t)
 	w.noteWorld()
+	if w.sharesValue() && strings.HasPrefix(t.kind, "concurrent bucket") && stuck.lane == others[0].lane {
+		// Nobody knows when a permit will end, so the stuck work's turns on the value cost what its grants would.
+		mayLose = 1 - w.share(others[0], w.streams)/w.share(others[0], others)
+	}
 
 	alone := w.without(stuck)
 	before, after := alone.play(), w.play()

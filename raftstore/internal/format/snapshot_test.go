@@ -249,7 +249,7 @@ func everyRow() []admission.Row {
 		admission.QueueRow{
 			Tenant: 1, Lane: "l", Route: "r", Group: "g", Turn: 2, RipeFirst: 3, RipeSeq: 4, Track: "c", SizeMeter: "m", SizeLeast: 5, Parking: parking, FreedAt: 40, Since: 41,
 			LockKey: "l", Keys: "user=2:u7,", Follows: true, Arrival: 6, RecheckAt: 7, ParkedOn: "user", Lags: true,
-			Ticket: admission.TicketRow{Key: "host", Kept: "b=1,", Until: 2, Missed: true},
+			Ticket: admission.TicketRow{Key: "host", Kept: "b=1,", Until: 2, Issued: 1, Yields: true, Missed: true},
 		},
 		admission.JobRow{
 			Tenant: 1, Key: "k", Lane: "l", Route: "r", Category: "c", Group: "g", State: 2, Delayed: true,
@@ -274,7 +274,7 @@ func everyRow() []admission.Row {
 		admission.LayerRow{Pool: "p", Tenant: 1, Bucket: "b", Fence: 2, Tokens: 3, Fraction: 4, KeyTenant: "t", KeyValue: "v"},
 		admission.WaiterRow{
 			Key: admission.WaiterKey{Index: 1, Position: 2}, Seq: 3, Tenant: 4, Lane: "l", Cost: 5, TTL: 6, LockKey: "k",
-			Ticket:    admission.TicketRow{Key: "host", Kept: "b=1,", Until: 2, Missed: true},
+			Ticket:    admission.TicketRow{Key: "host", Kept: "b=1,", Until: 2, Issued: 1, Yields: true, Missed: true},
 			DedupeKey: "d", RequestID: "r", Digest: 1 << 63, RateOnly: true, Settle: true, ReleaseOptional: true, RatePercent: 150, Prepaid: "b=1,", CostIfLost: 2, CostsIfLost: "in=1,", Worker: "w", Nonce: 1 << 63,
 			AskedAt: 7, Until: 8, DetachedUntil: 9, Track: "t", Category: "c", Costs: "in=1,", Keys: "user=2:u7,", ParkedUntil: 10, ParkedOn: "user",
 			Parking: parking, FreedAt: 40, Since: 41, MaxHold: 11,

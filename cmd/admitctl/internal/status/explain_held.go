@@ -73,7 +73,7 @@ func freedBy(s *admitv1.Shed, limits []*admitv1.ConsultedLimit) string {
 		return "the end of the ordered entries before it"
 	case slices.ContainsFunc(s.GetBlocking(), func(l *admitv1.Limit) bool { return l.GetName() == "same_key" }):
 		text = "the end of that run"
-	case s.GetEarliestExpiry() != nil:
+	case s.GetEarliestExpiry() != nil, s.GetReason() == admitv1.Reason_REASON_KEY_CAP: // a shared value hides the expiry
 		text = "a release"
 	case s.GetReason() == admitv1.Reason_REASON_PROVIDER_PAUSED && s.GetPollAfter() != nil:
 		text = "the end of the pause"

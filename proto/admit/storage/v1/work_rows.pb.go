@@ -2427,7 +2427,11 @@ type TicketRow struct {
 	// When the hold ends, in cluster time, or 0 if the ticket never had one.
 	Until int64 `protobuf:"varint,3,opt,name=until,proto3" json:"until,omitempty"`
 	// Whether the work could not use its turn; see admission/fair_missed.go.
-	Missed        bool `protobuf:"varint,4,opt,name=missed,proto3" json:"missed,omitempty"`
+	Missed bool `protobuf:"varint,4,opt,name=missed,proto3" json:"missed,omitempty"`
+	// When the hold began, in cluster time.
+	Issued int64 `protobuf:"varint,5,opt,name=issued,proto3" json:"issued,omitempty"`
+	// Whether the hold has been extended, and now applies only to lower lanes.
+	Yields        bool `protobuf:"varint,6,opt,name=yields,proto3" json:"yields,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2490,6 +2494,20 @@ func (x *TicketRow) GetMissed() bool {
 	return false
 }
 
+func (x *TicketRow) GetIssued() int64 {
+	if x != nil {
+		return x.Issued
+	}
+	return 0
+}
+
+func (x *TicketRow) GetYields() bool {
+	if x != nil {
+		return x.Yields
+	}
+	return false
+}
+
 // TurnRow is the stored part of the line for one value of an all_tenants bucket; see
 // admission/fair_value.go.
 type TurnRow struct {
@@ -2504,7 +2522,8 @@ type TurnRow struct {
 	Lane string `protobuf:"bytes,4,opt,name=lane,proto3" json:"lane,omitempty"`
 	// The tenant, or empty in the row that has the lane's floor and last seq.
 	Tenant string `protobuf:"bytes,5,opt,name=tenant,proto3" json:"tenant,omitempty"`
-	// The tenant's place in the line. The lowest goes next.
+	// The tenant's place in the line. The lowest goes next. Without a lane, it is when the ticket of
+	// the latest grant was issued.
 	Tag int64 `protobuf:"varint,6,opt,name=tag,proto3" json:"tag,omitempty"`
 	// Breaks ties between tags.
 	Seq uint64 `protobuf:"varint,7,opt,name=seq,proto3" json:"seq,omitempty"`
@@ -2863,12 +2882,14 @@ const file_admit_storage_v1_work_rows_proto_rawDesc = "" +
 	"\trepair_at\x18\x04 \x01(\x03R\brepairAt\x120\n" +
 	"\x05sweep\x18\x05 \x01(\v2\x1a.admit.storage.v1.SweepRowR\x05sweep\x12\x14\n" +
 	"\x05since\x18\x06 \x01(\x03R\x05since\x12\x10\n" +
-	"\x03seq\x18\a \x01(\x04R\x03seq\"_\n" +
+	"\x03seq\x18\a \x01(\x04R\x03seq\"\x8f\x01\n" +
 	"\tTicketRow\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x12\n" +
 	"\x04kept\x18\x02 \x01(\tR\x04kept\x12\x14\n" +
 	"\x05until\x18\x03 \x01(\x03R\x05until\x12\x16\n" +
-	"\x06missed\x18\x04 \x01(\bR\x06missed\"\xa5\x01\n" +
+	"\x06missed\x18\x04 \x01(\bR\x06missed\x12\x16\n" +
+	"\x06issued\x18\x05 \x01(\x03R\x06issued\x12\x16\n" +
+	"\x06yields\x18\x06 \x01(\bR\x06yields\"\xa5\x01\n" +
 	"\aTurnRow\x12\x12\n" +
 	"\x04pool\x18\x01 \x01(\tR\x04pool\x12\x10\n" +
 	"\x03key\x18\x02 \x01(\tR\x03key\x12\x14\n" +

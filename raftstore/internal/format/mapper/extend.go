@@ -153,7 +153,7 @@ func ticketOrNil(t admission.TicketRow) *storagev1.TicketRow {
 	if t == (admission.TicketRow{}) {
 		return nil
 	}
-	return &storagev1.TicketRow{Key: t.Key, Kept: string(t.Kept), Until: int64(t.Until), Missed: t.Missed}
+	return &storagev1.TicketRow{Key: t.Key, Kept: string(t.Kept), Until: int64(t.Until), Missed: t.Missed, Issued: int64(t.Issued), Yields: t.Yields}
 }
 
 func parkingOrNil(p admission.ParkingRow) *storagev1.ParkingRow {

@@ -3104,6 +3104,8 @@ func pStoragev1TicketRowToAdmissionTicketRow(source *v1.TicketRow) admission.Tic
 		admissionTicketRow.Key = (*source).Key
 		admissionTicketRow.Kept = admission.Amounts((*source).Kept)
 		admissionTicketRow.Until = admission.Instant((*source).Until)
+		admissionTicketRow.Issued = admission.Instant((*source).Issued)
+		admissionTicketRow.Yields = (*source).Yields
 		admissionTicketRow.Missed = (*source).Missed
 	}
 	return admissionTicketRow
