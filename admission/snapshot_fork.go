@@ -39,6 +39,7 @@ func (s *State) Fork(minFence int64) ForkSummary {
 	for _, p := range s.pools.list {
 		s.due.deliverSignals(p)
 		p.values.settle(s.t)
+		p.orderLanes()
 		dead := int64(p.deadLetters.Len())
 		res.DeadLetters += dead
 		res.Jobs += p.jobs - dead

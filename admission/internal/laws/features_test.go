@@ -25,7 +25,7 @@ var features = []feature{
 	{"entitlement", 5, addEntitlement},
 	{"reserve", 4, addReserve},
 	{"concurrent slots", 2, addConcurrentSlots},
-	{"slots of a shared value", 3, addSharedSlots},
+	{slotsOfValue, 3, addSharedSlots},
 	{"adaptive slots", 2, addAdaptiveSlots},
 	{"yield", 3, addYield},
 	{"min_share", 3, addMinShare},

@@ -2,6 +2,7 @@ package laws
 
 import (
 	"fmt"
+	"slices"
 	"testing"
 )
 
@@ -9,6 +10,7 @@ import (
 func TestOwedLaneGetsItsShare(t *testing.T) { checkLaw(t, 25, owedLaneGetsItsShare) }
 
 func owedLaneGetsItsShare(t *trial) error {
+	t.without = append(slices.Clip(t.without), scarceValue, slotsOfValue) // on a shared value, priority is strict
 	w := drawWorld(t)
 	bulk := w.addStream("bulk", low, queuedModes, allSizes)
 	w.addCrowd(high, w.allModes(), allSizes)

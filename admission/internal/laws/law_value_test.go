@@ -52,6 +52,12 @@ func (w *world) addHostBucket(b admission.BucketPolicy) {
 	}
 }
 
+// These options make a shared value the scarce limit.
+const (
+	scarceValue  = "the scarce tokens are a shared value's"
+	slotsOfValue = "slots of a shared value"
+)
+
 // addSharedSlots replaces the concurrent bucket of addConcurrentSlots by one value of an all_tenants bucket.
 func addSharedSlots(w *world, _ *rand.Rand) {
 	i := slices.IndexFunc(w.pool.Buckets, func(b admission.BucketPolicy) bool { return b.Name == "slots" })

@@ -89,7 +89,7 @@ type timerPoll struct {
 func drawWorld(t *trial) *world {
 	if t.IntN(4) > 0 {
 		w := drawTokenWorld(t, admission.ScopePool)
-		t.option("the scarce tokens are a shared value's", 3, func(*rand.Rand) { w.shareValue() })
+		t.option(scarceValue, 3, func(*rand.Rand) { w.shareValue() })
 		return w
 	}
 	w := emptyWorld(t)
