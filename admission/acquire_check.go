@@ -68,7 +68,7 @@ func (c *limitCheck) begin(s *State, f *flow, n need, now Instant) {
 // findAhead sets c.rank and c.asides: the tokens and slots that the request must leave for queued work ahead
 // of it. Jobs that the given polls ask for count as such work.
 func (c *limitCheck) findAhead(polls []*poll) {
-	c.rank.turn, c.rank.Flow = c.flow.lane.turn(c.flow.kind()), c.flow
+	c.rank.turn, c.rank.Flow = c.flow.track.turn(c.flow.kind()), c.flow
 	for _, l := range c.pool.order[:c.flow.lane.place+1] {
 		if l.hasHeads(polls, c.now) { // most pools have none, and the exact rank then does not matter
 			c.rank = c.flow.rankOf(&c.need)

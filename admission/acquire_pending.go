@@ -35,15 +35,15 @@ type pendingQueue struct {
 // pendingKey orders the pending queues of a lane. Serving, parking or shedding the tenant's own work can lower it,
 // so reorderPending then updates it at once. Otherwise it only rises, and pendingQueues.first corrects it lazily.
 type pendingKey struct {
-	class classKind
-	tag   int64
-	seq   uint64
+	turn int
+	tag  int64
+	seq  uint64
 }
 
 // updateKey recomputes the queue's key and reports whether it changed.
 func (pq *pendingQueue) updateKey() bool {
 	was, k := pq.key, pq.flow.kind()
-	pq.key = pendingKey{k, pq.flow.laneTag(k), pq.seq()}
+	pq.key = pendingKey{pq.flow.track.turn(k), pq.flow.laneTag(k), pq.seq()}
 	return pq.key != was
 }
 
@@ -104,8 +104,8 @@ func (pq *pendingQueue) resolve() {
 	}
 }
 
-// first returns the queue to serve next, or nil if there is none or it is not of class k.
-func (q *pendingQueues) first(k classKind) *pendingQueue {
+// first returns the queue to serve next, or nil if there is none or it has another turn.
+func (q *pendingQueues) first(turn int) *pendingQueue {
 	for len(*q) > 0 {
 		pq := (*q)[0]
 		if l := pq.flow.lane; len(l.tracks) > 1 || l.pool.sharing != nil { // a grant in another track or lane may have registered its tenant
@@ -116,7 +116,7 @@ func (q *pendingQueues) first(k classKind) *pendingQueue {
 		}
 		heap.Fix(q, 0)
 	}
-	if len(*q) == 0 || (*q)[0].key.class != k {
+	if len(*q) == 0 || (*q)[0].key.turn != turn {
 		return nil
 	}
 	return (*q)[0]
@@ -166,8 +166,8 @@ func (q pendingQueues) Len() int { return len(q) }
 func (q pendingQueues) Less(i, j int) bool {
 	a, b := q[i], q[j]
 	switch {
-	case a.key.class != b.key.class:
-		return a.key.class < b.key.class
+	case a.key.turn != b.key.turn:
+		return a.key.turn < b.key.turn
 	case a.key.tag != b.key.tag:
 		return a.key.tag < b.key.tag
 	case a.key.seq != b.key.seq:

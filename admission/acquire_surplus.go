@@ -70,7 +70,7 @@ func (s *State) pendingQueuesOf(at Instant, ops []*Acquire) (queues []*pendingQu
 		found[key], queues = &a.queue, append(queues, &a.queue)
 	}
 	slices.SortFunc(queues, func(a, b *pendingQueue) int {
-		return cmp.Or(cmp.Compare(a.flow.lane.rank, b.flow.lane.rank), cmp.Compare(a.key.class, b.key.class),
+		return cmp.Or(cmp.Compare(a.flow.lane.rank, b.flow.lane.rank), cmp.Compare(a.key.turn, b.key.turn),
 			cmp.Compare(a.key.tag, b.key.tag), cmp.Compare(a.first.arrival, b.first.arrival))
 	})
 	return queues

@@ -375,7 +375,8 @@ func (c *census) checkAtRest() {
 	c.equal("dirty flows", len(c.fair.dirty), 0)
 	for _, p := range c.pools.list {
 		for _, l := range p.sharing {
-			c.equal("lane "+l.name+" is owed its min_share", l.owed(), l.isOwed())
+			owed, _ := l.owing()
+			c.equal("what lane "+l.name+" is owed", l.minShare.owed, owed)
 		}
 	}
 	c.equal("classes with an open round", len(c.fair.inRound), 0)

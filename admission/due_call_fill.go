@@ -49,7 +49,7 @@ func (d *dispatch) fillLeftRoom() bool {
 		seat := d.openSeats[0]
 		d.openSeats = d.openSeats[1:]
 		if size := seat.call.flow.lane.batch.Size; int64(seat.call.riders.Len()) < size && seat.at.Flow.has(fromJobs) {
-			seat.at.turn = seat.at.Flow.lane.turn(seat.at.class()) // a min_share may have moved the lane since
+			seat.at.turn = seat.at.Flow.track.turn(seat.at.class()) // a min_share may have moved the lane since
 			d.ride(seat, size)
 			return true
 		}

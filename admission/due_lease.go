@@ -79,7 +79,7 @@ func (s *scheduler) limitFirstPinned(c *class, served int64) bool {
 	// from that work's tag. The flow is then behind because of that shortage, not because its worker is slow.
 	jobsCount := s.featureLevel.has(boundedSetAsides)
 	for i := range s.passed.ahead {
-		if h := &s.passed.ahead[i]; (jobsCount || !h.jobs()) && h.turn == c.lane.turn(c.kind) && h.lacks.And(h.keeps).Overlaps(f.track.takes) {
+		if h := &s.passed.ahead[i]; (jobsCount || !h.jobs()) && h.in(c.lane, c.kind) && h.lacks.And(h.keeps).Overlaps(f.track.takes) {
 			least = min(least, c.Local(h.Tag))
 		}
 	}

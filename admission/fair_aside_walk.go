@@ -10,12 +10,12 @@ import "github.com/admitd/admit/admission/internal/logtime"
 func (s *State) walk(p *pool, polls []*poll, a *setAsides, now Instant, visit func(head) bool) (last head) {
 	var sums *ownSums
 	var room [4]headAt
-	for _, l := range p.order {
+	for place, l := range p.order {
 		if !l.hasHeads(polls, now) {
 			continue
 		}
 		for k := range classCount {
-			heads := s.appendHeads(room[:0], l, k, polls, now)
+			heads := s.appendHeads(room[:0], l, place, k, polls, now)
 			for i := range heads {
 				at := nextHead(heads, i)
 				if sums == nil && len(at.Flow.tenant.flows) > fewFlows {

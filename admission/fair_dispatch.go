@@ -97,15 +97,17 @@ func (d *dispatch) prepare(acquires []*pendingAcquire) {
 // unblock work that the pass has already gone by, so the next pass starts from the top.
 func (d *dispatch) pass() bool {
 	d.beginPass()
-	d.pool.orderLanes()
-	for _, l := range d.pool.order {
+	if d.pool.orderLanes() {
+		clear(d.ordered[:])
+	}
+	for place, l := range d.pool.order {
 		pending := d.orderPending(l)
 		if !pending && !l.hasHeads(d.polls, d.s.t) {
 			continue
 		}
 		d.notePolled(l)
 		for k := range classCount {
-			if (pending || l.hasHeadsIn(k)) && d.serve(l, k) {
+			if (pending || l.hasHeadsIn(k)) && d.serve(l, place, k) {
 				return true
 			}
 		}
@@ -131,18 +133,18 @@ func (d *dispatch) notePolled(l *lane) {
 	d.s.fair.polled = l.lease.WaitsForPool(d.s.t) || slices.ContainsFunc(d.polls, func(q *poll) bool { return q.tenant == nil && q.tracks == nil && q.requests(l) })
 }
 
-// serve goes through one class of a lane in fair order, merging its heads (the first job or waiter of each fair
+// serve goes through one class of the lane at an index of pool.order, merging its heads (the first job or waiter of each fair
 // queue) with its pending Acquires. It reports whether it changed something.
-func (d *dispatch) serve(l *lane, k classKind) bool {
-	queues := &d.pool.pending[l.rank]
-	d.s.fair.passed.reach(l.turn(k), d.s.t)
-	d.s.fair.heads = d.s.appendHeads(d.s.fair.heads[:0], l, k, d.polls, d.s.t)
+func (d *dispatch) serve(l *lane, place int, k classKind) bool {
+	queues, turn := &d.pool.pending[l.rank], turnAt(place, k)
+	d.s.fair.passed.reach(turn, d.s.t)
+	d.s.fair.heads = d.s.appendHeads(d.s.fair.heads[:0], l, place, k, d.polls, d.s.t)
 	for heads, i := d.s.fair.heads, 0; ; {
 		var next *headAt
 		if i < len(heads) {
 			next = nextHead(heads, i)
 		}
-		switch pq := queues.first(k); {
+		switch pq := queues.first(turn); {
 		case pq != nil && (next == nil || pq.before(next.position)):
 			a := pq.first
 			a.flow = pq.flow

@@ -13,7 +13,7 @@ import (
 // This file finds the heads: the first jobs and waiters of each fair queue. Dispatch examines only those, so its
 // cost does not depend on the backlog.
 
-// rank is a position in a pool's fair order. turn identifies the lane and class (see lane.turn), and position
+// rank is a position in a pool's fair order. turn identifies the lane and class (see track.turn), and position
 // orders work within them.
 type rank struct {
 	turn int
@@ -27,7 +27,7 @@ func (r rank) before(o rank) bool {
 // arrivalRank returns where a new request of the flow would be.
 func (f *flow) arrivalRank() rank {
 	k := f.kind()
-	return rank{f.lane.turn(k), position{Tag: f.laneTag(k), Seq: math.MaxUint64, Flow: f}}
+	return rank{f.track.turn(k), position{Tag: f.laneTag(k), Seq: math.MaxUint64, Flow: f}}
 }
 
 // headAt is the position of a head. polled means that it is the job that a poll would claim next from its fair
@@ -76,6 +76,9 @@ type head struct {
 func (h *head) jobs() bool      { return h.Source == fromJobs }
 func (r rank) class() classKind { return classKind(r.turn % int(classCount)) }
 
+// in reports whether the head belongs to a lane's class.
+func (h *head) in(l *lane, k classKind) bool { return h.Flow.lane == l && h.class() == k }
+
 // ready reports whether no pool limit blocks the head, and it need not be parked.
 func (h *head) ready() bool { return !h.stuck.Any() && !h.lacks.Any() && !h.lacksSlot && !h.misfit }
 
@@ -118,16 +121,16 @@ func (l *lane) hasHeads(polls []*poll, now Instant) bool {
 
 func (l *lane) hasHeadsIn(k classKind) bool { return l.positions[k]+l.aside[k] > 0 }
 
-// appendHeads appends the heads of a lane's class, for nextHead. Jobs count only if one of the polls has room for
-// them, or a poll lease (see due_lease.go) shows that a worker waits for them.
-func (s *State) appendHeads(heads []headAt, l *lane, k classKind, polls []*poll, now Instant) []headAt {
+// appendHeads appends the heads of a lane's class at an index of pool.order, for nextHead. Jobs count only if one of the polls
+// has room for them, or a poll lease (see due_lease.go) shows that a worker waits for them.
+func (s *State) appendHeads(heads []headAt, l *lane, place int, k classKind, polls []*poll, now Instant) []headAt {
 	if l.yielding || l.stopping() || !l.hasHeadsIn(k) {
 		return heads
 	}
 	heads = slices.Grow(heads, len(l.busy))
 	ofTrack, pinnedHeads := 0, l.pool.reservation().pinnedHeads()
 	add := func(at position, polled bool) {
-		own := rank{l.turn(k), at}
+		own := rank{turnAt(place, k), at}
 		for i := ofTrack; i < len(heads); i++ {
 			if heads[i].rank == own {
 				return
@@ -136,6 +139,9 @@ func (s *State) appendHeads(heads []headAt, l *lane, k classKind, polls []*poll,
 		heads = append(heads, headAt{rank: own, polled: polled})
 	}
 	for _, tr := range l.busy {
+		if tr.placeInOrder() != place {
+			continue
+		}
 		if l.aside[k] > 0 {
 			heads = tr.appendAsideHeads(heads, k, polls, now)
 		}
@@ -203,17 +209,17 @@ func (setAsideRule) pinnedHeads() int { return 1 }
 // new request; see arrivalRank.
 func (f *flow) rankOf(n *need) rank {
 	if n.turnless {
-		return rank{f.lane.turn(f.kind()), position{Tag: math.MaxInt64, Flow: f}}
+		return rank{f.track.turn(f.kind()), position{Tag: math.MaxInt64, Flow: f}}
 	}
 	src := n.source()
 	isNew := n.single && n.seq == notWaiting
 	if !isNew && f.row != nil && f.row.sources[src].state == steppedAside && n.seq != f.arrival(src) { // behind its source's head
-		return rank{f.lane.turn(f.kind()), position{Tag: math.MaxInt64, Seq: math.MaxUint64, Flow: f}}
+		return rank{f.track.turn(f.kind()), position{Tag: math.MaxInt64, Seq: math.MaxUint64, Flow: f}}
 	}
 	if isNew || f.row == nil || !f.row.sources[src].state.queued() {
 		return f.arrivalRank()
 	}
-	at := rank{f.lane.turn(f.row.sources[src].state.class()), f.front(src)}
+	at := rank{f.track.turn(f.row.sources[src].state.class()), f.front(src)}
 	if n.seq != f.arrival(src) {
 		at.Seq++ // just behind its source's head
 	}

@@ -16,7 +16,8 @@ import (
 //
 // The share is of whatever is scarce, so a lane has two kinds of credit. If queued work lacks a POOL rate, the tokens of
 // that bucket count. Otherwise time on the slots in use does, which also covers workers and concurrent buckets. Counting
-// grants instead would give a lane of long jobs nearly all slots.
+// grants instead would give a lane of long jobs nearly all slots. A bucket's credit or debt counts only for the tracks that
+// take from it, so a lane can be in pool.order twice: in front for the tracks that are owed, and at its rank for the rest.
 //
 // For example, take a share of 10% and one worker. After an urgent job of 9 s the lane has 0.9 s of credit, and goes first.
 // Its job runs for 5 s and costs it 4.5 s, so it is owed again after another 36 s of urgent jobs.
@@ -30,8 +31,10 @@ import (
 // minShare is the account of a lane with a min_share. Amounts are in percent: a token, or a slot for a microsecond, is 100.
 type minShare struct {
 	percent int64
-	// owed is the result of lane.isOwed when the order was last set.
-	owed bool
+	// owed is the result of lane.owing when the order was last set. Unless it is zero, place is the index in pool.order of
+	// the tracks that it covers.
+	owed  owing
+	place int
 	// queued is lane.wantsShare as of since.
 	queued bool
 	// slotCredit is the credit of slot time at since. From then on it changes by slotRate each microsecond.
@@ -61,20 +64,64 @@ func (p *pool) configureShares(cfg *PoolPolicy, bucketsChanged bool) {
 	p.orderLanes()
 }
 
-// owed reports whether the lane goes before the higher ones now.
-func (l *lane) owed() bool { return l.minShare != nil && l.minShare.owed }
+// owed reports whether some of the lane's work goes before the higher lanes now.
+func (l *lane) owed() bool { return slices.ContainsFunc(l.busy, (*track).goesFirst) }
 
-// isOwed reports whether a lane with a min_share has had less than that.
-func (l *lane) isOwed() bool {
-	m, p := l.minShare, l.pool
+// goesFirst reports whether the track's work goes before the higher lanes now.
+func (tr *track) goesFirst() bool { return tr.lane.minShare != nil && tr.lane.minShare.owed.covers(tr) }
+
+// placeInOrder returns the index in pool.order at which the track is served.
+func (tr *track) placeInOrder() int {
+	if tr.goesFirst() {
+		return tr.lane.minShare.place
+	}
+	return tr.lane.place
+}
+
+// slotPlace returns the index in pool.order that counts for the slots that are reserved for reported demand.
+func (l *lane) slotPlace() int {
+	if l.minShare != nil && l.minShare.owed.slots {
+		return l.minShare.place
+	}
+	return l.place
+}
+
+// owing says what a lane is owed. The zero value is nothing.
+type owing struct {
+	// tokens are the scarce buckets that its work needs, and overdrawn those of which it has had more than its share.
+	tokens, overdrawn limit.Mask
+	slots             bool
+}
+
+// covers reports whether the lane is owed a grant in the track.
+func (o *owing) covers(tr *track) bool {
+	return !tr.takes.Overlaps(o.overdrawn) && (o.slots || tr.takes.Overlaps(o.tokens))
+}
+
+// owing returns what a lane with a min_share is owed, and whether that covers every track for new work.
+func (l *lane) owing() (o owing, all bool) {
+	m := l.minShare
+	o.tokens, o.slots = m.wanted, l.isOwedSlot()
 	for i := range m.scarce.Indexes() {
 		if m.tokenCredit[i] < 0 {
-			return false
+			o.overdrawn = o.overdrawn.Or(limit.MaskOf(i))
 		}
 	}
-	if m.wanted.Any() {
-		return true
+	some, all := o.covers(&l.track), o.covers(&l.track)
+	for _, tr := range l.tracks {
+		if tr.inUse {
+			some, all = some || o.covers(tr), all && o.covers(tr)
+		}
 	}
+	if !some {
+		return owing{}, false
+	}
+	return o, all
+}
+
+// isOwedSlot reports whether a lane with a min_share has had less than that of the slots.
+func (l *lane) isOwedSlot() bool {
+	m, p := l.minShare, l.pool
 	for _, own := range p.caps.OnLanes() { // a slot that leave_slots denies the lane must not be set aside for it
 		if own.Rank <= l.rank && own.Room(&p.active) <= 0 {
 			return false
@@ -85,29 +132,32 @@ func (l *lane) isOwed() bool {
 	return short >= 100 || (short > 0 && m.slotCredit > 0)
 }
 
-// orderLanes puts the owed lanes first, and reports whether that changed the order. Among them, the most slot credit goes
-// first. By rank, a higher one would keep taking the slot that a lower one has just released, and that lane cannot catch
-// up with more slots later.
+// orderLanes puts the owed lanes first, and reports whether that may have changed the order. Among them, the most slot credit
+// goes first. By rank, a higher one would keep taking the slot that a lower one has just released, and that lane cannot catch
+// up with more slots later. A lane that is owed in only some of its tracks also keeps its own place, for the others.
 func (p *pool) orderLanes() (changed bool) {
 	if p.sharing == nil {
 		return false
 	}
 	p.order = p.order[:0]
+	var wholly [2 * MaxLanes]bool
 	for _, l := range p.sharing {
-		l.minShare.owed = l.isOwed()
-		if l.owed() {
+		m, was := l.minShare, l.minShare.owed
+		m.owed, wholly[l.rank] = l.owing()
+		changed = changed || m.owed != was
+		if m.owed != (owing{}) {
 			p.order = append(p.order, l)
 		}
 	}
 	slices.SortStableFunc(p.order, func(a, b *lane) int { return cmp.Compare(b.minShare.slotCredit, a.minShare.slotCredit) })
-	for _, l := range p.lanes {
-		if !l.owed() {
-			p.order = append(p.order, l)
-		}
-	}
 	for place, l := range p.order {
-		changed = changed || l.place != place
-		l.place = place
+		changed = changed || l.minShare.place != place
+		l.minShare.place, l.place = place, place
+	}
+	for _, l := range p.lanes {
+		if !wholly[l.rank] {
+			l.place, p.order = len(p.order), append(p.order, l)
+		}
 	}
 	return changed
 }
@@ -167,35 +217,50 @@ func (s *State) noteScarcity(p *pool) bool {
 	return p.orderLanes()
 }
 
-// shareSlot records that the lane takes a slot. An owed lane that it passes had no work that could start, and loses its
+// passes reports whether a grant in the track goes before work of another lane that is owed.
+func (tr *track) passes(l *lane) bool {
+	return l != tr.lane && l.minShare.owed != owing{} && l.minShare.place < tr.placeInOrder()
+}
+
+// countsTokensOnly reports whether all the lane's work takes from a scarce bucket that it needs, so that slot time does not count.
+func (l *lane) countsTokensOnly() bool {
+	wanted := l.minShare.wanted
+	return wanted.Any() && !slices.ContainsFunc(l.busy, func(tr *track) bool { return !tr.takes.Overlaps(wanted) })
+}
+
+// shareSlot records that the track takes a slot. An owed lane that it passes had no work that could start, and loses its
 // credit.
-func (l *lane) shareSlot(now Instant) {
-	for _, other := range l.pool.sharing {
-		m := other.minShare
+func (tr *track) shareSlot(now Instant) {
+	for _, l := range tr.lane.pool.sharing {
+		m := l.minShare
 		m.accrue(now)
 		switch {
-		case m.owed && other.place < l.place:
+		case tr.passes(l) && (m.owed.slots || l.countsTokensOnly()):
 			m.slotCredit = min(m.slotCredit, 0)
-		case other == l && (!m.owed || m.wanted.Any()): // no higher lane wanted the slot, or the grant is paid in tokens
+		case l != tr.lane:
+		case !tr.goesFirst(): // no higher lane wanted the slot
+			m.slotCredit = 0
+		case tr.takes.Overlaps(m.wanted) && l.countsTokensOnly(): // the track itself may have left lane.busy for the grant
 			m.slotCredit = 0
 		}
 	}
 }
 
-// shareTokens records that the lane takes a bucket's charge. As in shareSlot, an owed lane that it passes loses its credit.
-func (l *lane) shareTokens(b *limit.Bucket) {
-	if l.pool.sharing == nil || !sharedByTokens(b) || b.Charge() == 0 {
+// shareTokens records that the track takes a bucket's charge. As in shareSlot, an owed lane that it passes loses its credit.
+func (tr *track) shareTokens(b *limit.Bucket) {
+	if tr.lane.pool.sharing == nil || !sharedByTokens(b) || b.Charge() == 0 {
 		return
 	}
-	for _, other := range l.pool.sharing {
-		switch m, i := other.minShare, b.Index(); {
-		case m.owed && other.place < l.place:
+	owedThese := func(other *track) bool { return other.goesFirst() && other.takes.Has(b) }
+	for _, l := range tr.lane.pool.sharing {
+		switch m, i := l.minShare, b.Index(); {
+		case tr.passes(l) && slices.ContainsFunc(l.busy, owedThese):
 			m.tokenCredit[i] = min(m.tokenCredit[i], 0)
-		case other == l && !(m.owed && m.scarce.Has(b)): // no higher lane wanted the tokens
+		case l == tr.lane && !(tr.goesFirst() && m.scarce.Has(b)): // no higher lane wanted the tokens
 			m.tokenCredit[i] = 0
 		}
 	}
-	l.countTokens(b, b.Charge())
+	tr.lane.countTokens(b, b.Charge())
 }
 
 // countTokens books n tokens that the lane has used, or got back if n is negative, in every account.

@@ -222,9 +222,9 @@ func (d *dispatch) parkMisfit() bool {
 	if d.parked >= parkLimit || !d.pool.buckets.Fixed().Any() {
 		return false
 	}
-	for _, l := range d.pool.lanes {
+	for place, l := range d.pool.order {
 		for k := range classCount {
-			d.s.fair.heads = d.s.appendHeads(d.s.fair.heads[:0], l, k, d.polls, d.s.t)
+			d.s.fair.heads = d.s.appendHeads(d.s.fair.heads[:0], l, place, k, d.polls, d.s.t)
 			for i := range d.s.fair.heads {
 				if at := nextHead(d.s.fair.heads, i); at.Source == fromJobs && at.Flow.jobMisfits(d.s.t) {
 					d.park(at.Flow, fromJobs)

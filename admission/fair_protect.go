@@ -173,16 +173,16 @@ func (f *flow) lagsMore(other *flow, b *limit.Bucket) bool {
 // tokens that less urgent work has taken, so it rises for the lanes and classes served before the flow's, and
 // falls for the flow's own.
 func (f *flow) noteLater(b *limit.Bucket, n int64) {
-	own, before := f.lane.turn(f.kind()), max(b.Capacity()-b.Available()-n, 0)
+	own, before := f.track.turn(f.kind()), max(b.Capacity()-b.Available()-n, 0)
 	for _, l := range f.lane.pool.lanes {
 		for k := range classCount {
 			fr := &l.fronts[k][b.Index()]
 			fr.Later = min(fr.Later, before*laterUnit) // the rest has refilled
 			switch {
-			case l.turn(k) < own:
-				fr.Later += n * laterUnit
-			case l.turn(k) == own:
+			case l == f.lane && k == f.kind():
 				fr.Later = max(fr.Later-n, 0)
+			case turnAt(l.place, k) < own:
+				fr.Later += n * laterUnit
 			}
 		}
 	}

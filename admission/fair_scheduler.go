@@ -396,7 +396,7 @@ func (s *scheduler) insertPosition(f *flow, src source) {
 	f.track.queued[k]++
 	f.track.addDemand(1)
 	f.lane.positions[k]++
-	s.overtaken = s.overtaken || f.lane.turn(k) < s.turn
+	s.overtaken = s.overtaken || f.track.turn(k) < s.turn
 }
 
 // position returns a queued source's key in its fair queue.

@@ -257,7 +257,7 @@ func (tr *track) appendAsideHeads(heads []headAt, k classKind, polls []*poll, no
 	add := func(a *asideSource) {
 		f := a.flow
 		wanted := func(q *poll) bool { return !q.observes && q.takes(f) }
-		at := headAt{rank: rank{f.lane.turn(k), position{Tag: math.MaxInt64, Seq: f.row.sources[a.source].seq, Flow: f, Source: a.source}}, aside: true}
+		at := headAt{rank: rank{f.track.turn(k), position{Tag: math.MaxInt64, Seq: f.row.sources[a.source].seq, Flow: f, Source: a.source}}, aside: true}
 		if (a.source != fromJobs || f.leased(now) || slices.ContainsFunc(polls, wanted)) && !slices.Contains(heads[first:], at) {
 			heads = append(heads, at)
 		}

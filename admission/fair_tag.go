@@ -17,8 +17,12 @@ const (
 	classCount
 )
 
-// turn returns the index of a lane's class in the order in which a dispatch serves them.
-func (l *lane) turn(k classKind) int { return l.place*int(classCount) + int(k) }
+// turn returns the index of a track's class in the order in which a dispatch serves them. The tracks of a lane share their
+// turns, unless only some of them are owed a min_share.
+func (tr *track) turn(k classKind) int { return turnAt(tr.placeInOrder(), k) }
+
+// turnAt returns the turn of a class at an index of pool.order.
+func turnAt(place int, k classKind) int { return place*int(classCount) + int(k) }
 
 // strictTurn is turn as if no lane had a min_share. Unlike turn, it changes only with the policy, so it may be stored.
 func (l *lane) strictTurn(k classKind) int { return l.rank*int(classCount) + int(k) }

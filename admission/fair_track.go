@@ -258,7 +258,7 @@ func (s *scheduler) sharedTime(served *class) int64 {
 	now := served.Shared(served.Floor())
 	held := now
 	for i := range s.passed.ahead {
-		if h := &s.passed.ahead[i]; h.turn == served.lane.turn(served.kind) && h.ready() && h.lease.WaitsForPool(s.t) {
+		if h := &s.passed.ahead[i]; h.in(served.lane, served.kind) && h.ready() && h.lease.WaitsForPool(s.t) {
 			held = min(held, max(h.Tag, now-h.Flow.savedTurns(served.kind, h.lease, s.t)))
 		}
 	}
@@ -300,7 +300,7 @@ func (s *scheduler) lagsIn(l *lane, k classKind) []int64 {
 	for i := range s.passed.ahead {
 		h := &s.passed.ahead[i]
 		for bucket := range h.lacks.And(h.keeps).Indexes() {
-			if lag := l.clocks[k] - h.Tag; h.turn == l.turn(k) && lag > lags[bucket] {
+			if lag := l.clocks[k] - h.Tag; h.in(l, k) && lag > lags[bucket] {
 				lags[bucket] = lag
 			}
 		}

@@ -57,7 +57,7 @@ func (d *legacyDispatch) serve(l *lane, k classKind) {
 	queues := &l.pool.pending[l.rank]
 	d.short, d.passedOver = d.gate.closed, d.passedOver[:0]
 	for !d.s.fair.overtaken {
-		pq := queues.first(k)
+		pq := queues.first(l.turn(k))
 		next, due, ok := d.next(l, k)
 		switch {
 		case pq == nil && !ok:

@@ -64,13 +64,13 @@ func (d *level3Dispatch) pass() bool {
 // entry's new Acquires. It reports whether it changed something.
 func (d *level3Dispatch) serve(l *lane, k classKind) bool {
 	queues := &d.pool.pending[l.rank]
-	d.s.fair.heads = d.s.appendHeads(d.s.fair.heads[:0], l, k, d.polls, d.s.t)
+	d.s.fair.heads = d.s.appendHeads(d.s.fair.heads[:0], l, l.place, k, d.polls, d.s.t)
 	for heads, i := d.s.fair.heads, 0; ; {
 		var next *headAt
 		if i < len(heads) {
 			next = nextHead(heads, i)
 		}
-		switch pq := queues.first(k); {
+		switch pq := queues.first(l.turn(k)); {
 		case pq != nil && (next == nil || pq.before(next.position)):
 			a := pq.first
 			a.flow = pq.flow

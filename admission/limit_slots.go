@@ -62,10 +62,12 @@ func (l *lane) roomUnder(limit slots.Cap, k classKind) int64 {
 // keptFor counts the slots that are reserved for reported demand, and that the lane's class therefore cannot use.
 func (p *pool) keptFor(l *lane, k classKind) int64 {
 	kept := int64(0)
-	for _, ahead := range p.order[:l.place] {
-		if ahead.rank < l.rank {
+	for place, ahead := range p.order[:l.slotPlace()] {
+		switch {
+		case place != ahead.slotPlace(): // it is in the order twice
+		case ahead.rank < l.rank:
 			kept += ahead.kept
-		} else { // an owed lane goes first for one grant at a time
+		default: // an owed lane goes first for one grant at a time
 			kept += min(ahead.kept, 1)
 		}
 	}

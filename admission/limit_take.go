@@ -255,7 +255,7 @@ func (k *takeCheck) charge(part *TakePart) {
 	l, _ := t.laneOf(part)
 	for b := range k.s.writeBuckets(t).Named(part.scopes()&^limit.KeyScope, part.usage(), part.Buckets, "") {
 		b.Take(b.Charge())
-		l.shareTokens(&b)
+		l.categoryTrack(part.Category).shareTokens(&b)
 	}
 	t.markCharged()
 	t.touch("")

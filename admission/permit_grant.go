@@ -121,10 +121,10 @@ func (s *State) takeTokens(f *flow, u *limit.Usage) {
 	for b := range s.writeBuckets(f.tenant).Buckets(limit.AllScopes, u) {
 		b.Take(b.Charge())
 		s.noteUse(f, &b, b.Charge(), true)
-		f.lane.shareTokens(&b)
+		f.track.shareTokens(&b)
 	}
 	if u.TakesPoolSlot() {
-		f.lane.shareSlot(s.t)
+		f.track.shareSlot(s.t)
 	}
 }
 

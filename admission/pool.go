@@ -26,7 +26,7 @@ type pool struct {
 	sealedAt Wall
 	poolConfig
 	lanes []*lane // by rank, highest first
-	// order has the lanes as they are served: by rank, but those that are owed their min_share first. sharing has the lanes
+	// order has the lanes as they are served: by rank, but those that are owed their min_share first, or twice. sharing has the lanes
 	// with a min_share, by rank, or is nil. See fair_min_share.go.
 	order, sharing []*lane
 	// tracks has the tracks of all lanes; see the track type.

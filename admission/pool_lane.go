@@ -10,7 +10,7 @@ type lane struct {
 	pool        *pool
 	name        string
 	rank        int
-	place       int       // its index in pool.order
+	place       int       // its last index in pool.order
 	minShare    *minShare // nil without a min_share
 	leaveTokens []int64   // for each POOL bucket
 	cycleLimit  int64     // tenant_cycle_limit, or 0 for no limit

@@ -72,7 +72,7 @@ func (tr *track) sharedReasons(now Instant) trackReasons {
 }
 
 // awaitedBuckets are POOL buckets whose tokens are set aside for queued work that lacks them. They block, for the
-// reason why, the lane and class that turn identifies (see lane.turn) and all later ones.
+// reason why, the lane and class that turn identifies (see track.turn) and all later ones.
 type awaitedBuckets struct {
 	turn    int
 	why     Reason
@@ -138,7 +138,7 @@ func (v *shedView) holdBehind(a awaitedBuckets) {
 	for i := range v.tracks {
 		own := &v.tracks[i]
 		for k := range classCount {
-			if tr := v.pool.tracks[own.index]; tr.lane.turn(k) >= a.turn {
+			if tr := v.pool.tracks[own.index]; tr.turn(k) >= a.turn {
 				own.add(k, false, onlyIf(tr.takes.Overlaps(a.buckets), a.why))
 				own.add(k, true, onlyIf(tr.takes.Overlaps(rates), a.why))
 			}

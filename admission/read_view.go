@@ -88,7 +88,7 @@ func (v *shedView) trackView(tr *track) trackView {
 // such work. It has only a few heads, so the loop ends early.
 func (v *shedView) rowsBeforeSetAside(tr *track, k classKind) (leading []*flowRow, found bool) {
 	ahead := v.allAsides().ahead
-	for i := 0; i < len(ahead) && ahead[i].turn <= tr.lane.turn(k); i++ {
+	for i := 0; i < len(ahead) && ahead[i].turn <= tr.turn(k); i++ {
 		h := &ahead[i]
 		if !h.jobs() || h.Flow.track != tr || h.class() != k {
 			return leading, true

@@ -2,6 +2,7 @@ package laws
 
 import (
 	"fmt"
+	"maps"
 	"math"
 	"slices"
 	"strconv"
@@ -434,5 +435,64 @@ func TestLeaveSlotsCapsTheShare(t *testing.T) {
 		r.flood(urgentLoad, bulkLoad)
 		r.runUntil(time.Minute)
 		wantShares(t, r.measure(limit, time.Minute), service{high: 80, low: 20})
+	})
+}
+
+// narrowRun floods both lanes, and adds categories whose backlogs wait for a POOL bucket that only they take from.
+func narrowRun(limit sharedLimit, m mode, narrow admission.BucketPolicy, lanes map[string]string) *shareRun {
+	bulk := bulkLoad
+	bulk.share = 20
+	r := newShareRun(limit, m, urgentLoad, bulk)
+	categories := slices.Sorted(maps.Keys(lanes))
+	narrow.Name, narrow.Scope, narrow.Categories = "narrow", admission.ScopePool, admission.NewNames(categories)
+	narrow.PerPermit = true
+	r.edit(func(p *admission.PoolPolicy) {
+		p.Categories, p.Buckets = maps.Clone(p.Categories), append(slices.Clone(p.Buckets), narrow)
+		maps.Copy(p.Categories, lanes)
+		if limit.isRate() {
+			p.Buckets[0].Categories = admission.NewNames([]string{high, low})
+		}
+	})
+	r.flood(urgentLoad, bulk)
+	for _, category := range categories {
+		r.flood(laneLoad{name: category, work: time.Second, cost: 1})
+	}
+	r.runUntil(2 * time.Minute)
+	return r
+}
+
+// A category that waits for a bucket of its own neither cancels its lane's share nor adds to it. If a higher lane
+// competes for that bucket, the share applies to it separately.
+func TestANarrowBucketLeavesTheLaneItsShare(t *testing.T) {
+	const d, tokens = 20 * time.Minute, 120
+	buckets := map[string]admission.BucketPolicy{
+		"refill": {Capacity: 1, Refill: 1, Period: 10 * time.Second},
+		"MINUTE": {Capacity: 6, Calendar: admission.Calendar{Window: admission.WindowMinute}},
+	}
+	rivals := map[string]map[string]string{"alone": {"export": low}, "contested": {"export": low, "report": high}}
+	eachLimit(t, []sharedLimit{tenSlots, {name: "9 workers", workers: 9}, refilling}, func(t *testing.T, limit sharedLimit, m mode) {
+		for name, bucket := range buckets {
+			for rival, lanes := range rivals {
+				t.Run(name+","+rival, func(t *testing.T) {
+					r := narrowRun(limit, m, bucket, lanes)
+					got := r.measure(limit, d)
+					if !limit.isRate() {
+						got[low], got[high] = got[low]+got["export"], got[high]+got["report"]
+					}
+					wantShares(t, got, service{high: 80, low: 20})
+					exports, reports := len(r.waits["export"]), len(r.waits["report"])
+					least, most := tokens*9/10, tokens // a full bucket loses its refill while the job waits for a slot
+					if rival == "contested" {
+						least, most = tokens/5-1, tokens/5+1
+						if limit.slots > 0 { // a token is owed only to work that has a slot
+							least = tokens / 10
+						}
+					}
+					if exports < least || exports > most || exports+reports < tokens*9/10 {
+						t.Errorf("of %d tokens the lanes got %d and %d, want %d to %d for the low one, and 90%% used", tokens, reports, exports, least, most)
+					}
+				})
+			}
+		}
 	})
 }
