@@ -464,6 +464,7 @@ func narrowRun(limit sharedLimit, m mode, narrow admission.BucketPolicy, lanes m
 // A category that waits for a bucket of its own neither cancels its lane's share nor adds to it. If a higher lane
 // competes for that bucket, the share applies to it separately.
 func TestANarrowBucketLeavesTheLaneItsShare(t *testing.T) {
+	mark.Slow(t, "plays several hours")
 	const d, tokens = 20 * time.Minute, 120
 	buckets := map[string]admission.BucketPolicy{
 		"refill": {Capacity: 1, Refill: 1, Period: 10 * time.Second},
