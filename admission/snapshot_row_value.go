@@ -34,7 +34,9 @@ type TicketRow struct {
 	Missed bool
 }
 
-func (l *valueLine) row() TurnRow { return TurnRow{Key: l.name, Value: l.value, At: l.at, Tag: int64(l.served)} }
+func (l *valueLine) row() TurnRow {
+	return TurnRow{Key: l.name, Value: l.value, At: l.at, Tag: int64(l.served)}
+}
 
 func (l *laneLine) row() TurnRow {
 	return TurnRow{Key: l.line.name, Value: l.line.value, Lane: l.lane.name, Tag: l.floor, Seq: l.seq}
