@@ -23,7 +23,7 @@ type valueLines struct {
 	byValue map[keyID]*valueLine
 	turns   map[turnID]*turn
 	rows    collection.Tree[TurnRow]
-	// waiting has the turns that have work that is next in its source, parked has that work, and holds the tickets that keep tokens.
+	// waiting has the turns that can get a ticket. parked has the work in the lines, and holds the tickets that keep tokens.
 	waiting       collection.Tree[*turn]
 	parked, holds collection.Tree[lineWork]
 	timers        collection.Tree[*valueLine]
@@ -97,7 +97,7 @@ type lineSeat struct {
 
 func (s lineSeat) waits() bool { return s.parked > 0 && s.ticket == 0 }
 
-// lineWork is a key in valueLines.parked, where until is 0, and in valueLines.holds, where flow and source are.
+// lineWork is a key in valueLines.parked, which leaves until at 0, and in valueLines.holds, which leaves flow and source at 0.
 type lineWork struct {
 	line, flow uint64
 	source     source
@@ -192,7 +192,7 @@ func (f *flow) lacksTokensUntil(u *limit.Usage, now, until Instant) bool {
 func (v *valueLines) lineOf(b *limit.Bucket) *valueLine { return v.byValue[keyID{b.Key(), b.Value()}] }
 
 // behindOnValue reports whether n must leave the tokens that it asks of an all_tenants bucket to the work in its line.
-// Work with a ticket leaves them only to higher lanes.
+// Work with a ticket leaves them only to higher lanes. A bucket that has tokens to spare is not blamed for another; see spares.
 func (f *flow) behindOnValue(n *need, b *limit.Bucket, asked int64, now Instant) bool {
 	v := &f.lane.pool.values
 	line, rank := v.lineOf(b), f.lane.rank

@@ -14,7 +14,7 @@ import (
 //
 // Work with a ticket may still lack a slot or a worker, so the ticket "holds" its tokens: the line leaves them in the bucket. The
 // hold lasts as long as the bucket takes to fill, and costs the tenant its turn. So a ticket that is never used takes no
-// more from the others than a grant would. After the hold, the work may still take any tokens that the bucket has.
+// more from the others than a grant would. After the hold, the work may still take any tokens that no higher lane needs.
 //
 // Work that visibly cannot go, for example because its tenant is at its cap, gets a ticket without a hold, and the line goes
 // on at once. Its tenant pays for the turn only at the grant. If the tokens are gone by then, see fair_missed.go.
@@ -87,8 +87,8 @@ func (v *valueLines) updateTimers(now Instant) {
 	v.changed = v.changed[:0]
 }
 
-// issueNext runs after a grant, so that a value's next work competes for the next slot. It skips the lines in which a ticket
-// still holds tokens: that ticket's tenant may have the next turn too. It reports whether it issued any.
+// issueNext runs after each change in a dispatch, so that a value's next work competes for the next slot. It skips the lines
+// in which a ticket still holds tokens: that ticket's tenant may have the next turn too. It reports whether it issued any.
 func (d *dispatch) issueNext() (issued bool) {
 	v := &d.pool.values
 	if len(v.changed) == 0 {
