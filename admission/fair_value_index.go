@@ -41,6 +41,8 @@ func (w keyedWork) indexInLine(n int) {
 	}
 	if w.queue != nil {
 		f.tenant.chargeJobs(int64(n) * valueLineBytes)
+	} else {
+		f.tenant.chargeWaiters(int64(n) * valueLineBytes)
 	}
 	t.seats = slices.DeleteFunc(t.seats, func(s lineSeat) bool { return s.parked == 0 && s.ticket == 0 })
 	if len(t.seats) == 0 { // the work often returns in the same log entry, and then keeps its tenant's tag

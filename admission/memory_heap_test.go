@@ -274,3 +274,31 @@ var floods = []struct {
 		h.each(func() Op { return Pause{Pool: "p", Kind: TargetGroup, Tenant: h.tenant(), Name: h.id()} })
 	}},
 }
+
+// The worst case is one job or waiter for each busy value, because each then has a line to itself.
+func TestAccountCoversTheLinesOfValues(t *testing.T) {
+	for _, waiters := range []bool{false, true} {
+		b := hostBucket(1)
+		b.Period = time.Hour
+		s := tell(t, PoolPolicy{Buckets: []BucketPolicy{b}, Limits: LimitsPolicy{Waiting: 1 << 20, WaitingPerTenant: 1 << 20}})
+		s.quick = true
+		base := liveHeap()
+		for i := range floodRows {
+			host := fmt.Sprint("h", i)
+			s.fetch("a", host, 0)
+			if waiters {
+				s.fetch("a", host, time.Minute)
+			} else {
+				s.planPages("a", host, 1)
+			}
+		}
+		s.poll(1)
+		want(t, "lines", len(s.pools.byName("p").values.byValue), floodRows)
+		all := s.memory.totals(tableCount)
+		heap, account := liveHeap()-base, all.kept()+all.history()-openCallBytes*int64(s.waiters.rows.Len())
+		if heap > account {
+			t.Errorf("with waiters %t, the heap is %d KiB and the account %d KiB", waiters, heap>>10, account>>10)
+		}
+		runtime.KeepAlive(s)
+	}
+}

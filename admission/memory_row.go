@@ -32,7 +32,7 @@ const (
 	lastQueueBytes = 352
 	queueBytes     = 800
 	routeBytes     = 224
-	// valueLineBytes is a queue's part of the line for a value, of which it may be the only member.
+	// valueLineBytes is a queue's or a waiter's part of the line for a value, of which it may be the only member.
 	valueLineBytes = 1200
 
 	permitRowBytes = 560
@@ -158,7 +158,10 @@ func waiterBytes(r *requestTerms, requestID string) int64 {
 }
 
 func (w *waiter) charge(n int64) {
-	t, bytes := w.flow.tenant, n*waiterBytes(&w.requestTerms, w.requestID)
+	w.flow.tenant.chargeWaiters(n * waiterBytes(&w.requestTerms, w.requestID))
+}
+
+func (t *tenant) chargeWaiters(bytes int64) {
 	t.holdings.waiters += bytes
 	t.pool.holdings.waiters += bytes
 }
