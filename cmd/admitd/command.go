@@ -100,7 +100,7 @@ func run(ctx context.Context, cfg config.Config, lookup func(string) (string, bo
 			n.Reload()
 			_ = n.ApplyPolicyFile(ctx) // the node reports a failure
 		})
-		out.announce(welcome(ctx, n, cfg))
+		out.announce(welcome(ctx, n, cfg, out.isTerminal()))
 	}, node.OnRunning(func() { notifyStarted(log) }))
 }
 

@@ -14,7 +14,7 @@ import (
 
 // welcome returns the startup message: the node's addresses, and example commands that work with
 // its policy.
-func welcome(ctx context.Context, n *node.Node, cfg config.Config) string {
+func welcome(ctx context.Context, n *node.Node, cfg config.Config, onTerminal bool) string {
 	var b strings.Builder
 	scheme := "http"
 	if cfg.TLSCert != "" {
@@ -43,7 +43,7 @@ func welcome(ctx context.Context, n *node.Node, cfg config.Config) string {
 	if cfg.TLSCert == "" {
 		fmt.Fprintf(&b, "  grpcurl -plaintext -d '{\"pool\":%q,\"tenant\":\"acme\"}' %s admit.v1.AdmissionService/Acquire\n", pool, n.GRPCAddr())
 	}
-	fmt.Fprintf(&b, "\nWeb UI: %s\n\n", webUILink(scheme, n.HTTPAddr(), n.AdminToken(), false))
+	fmt.Fprintf(&b, "\nWeb UI: %s\n\n", webUILink(scheme, n.HTTPAddr(), n.AdminToken(), onTerminal))
 	return b.String()
 }
 
@@ -96,8 +96,8 @@ func tokenFlag(token *node.AdminToken) string {
 	return " --token-file " + token.File
 }
 
-// webUILink returns the address of the web UI, with the admin token that signs the user in. A token that also protects
-// gRPC is included only on a terminal, because other output often goes to a log that more people can read.
+// webUILink returns the address of the web UI, with the admin token that signs the user in. The token is
+// included only on a terminal, because other output often goes to a log that more people can read.
 func webUILink(scheme, addr string, token *node.AdminToken, onTerminal bool) string {
 	// A node in a container listens on every address, which a browser cannot open.
 	if at, err := netip.ParseAddrPort(addr); err == nil && at.Addr().IsUnspecified() {
@@ -107,8 +107,8 @@ func webUILink(scheme, addr string, token *node.AdminToken, onTerminal bool) str
 	switch {
 	case token == nil:
 		return link
-	case onTerminal || !token.Required:
+	case onTerminal:
 		return link + "#token=" + url.QueryEscape(token.Secret)
 	}
-	return link + " with the token in that file"
+	return link + " with the admin token in " + token.File
 }

@@ -6,18 +6,16 @@ import (
 	"github.com/admitd/admit/cmd/admitd/internal/node"
 )
 
-func TestTheLinkSignsIn(t *testing.T) {
-	for _, c := range []struct {
-		addr                 string
-		required, onTerminal bool
-	}{
-		{"127.0.0.1:7422", true, true},
-		{"127.0.0.1:7422", false, false},
-		{"[::]:7422", false, false},
+func TestTheAdminTokenIsPrintedOnlyToATerminal(t *testing.T) {
+	for onTerminal, want := range map[bool]string{
+		true:  "http://127.0.0.1:7422/#token=a%2Bb",
+		false: "http://127.0.0.1:7422/ with the admin token in data/admin.token",
 	} {
-		got := webUILink("http", c.addr, &node.AdminToken{Secret: "a+b", Required: c.required}, c.onTerminal)
-		if want := "http://127.0.0.1:7422/#token=a%2Bb"; got != want {
-			t.Errorf("%+v: got %s, want %s", c, got, want)
+		for addr, required := range map[string]bool{"127.0.0.1:7422": true, "[::]:7422": false} {
+			token := &node.AdminToken{File: "data/admin.token", Secret: "a+b", Required: required}
+			if got := webUILink("http", addr, token, onTerminal); got != want {
+				t.Errorf("%s: got %s, want %s", addr, got, want)
+			}
 		}
 	}
 }

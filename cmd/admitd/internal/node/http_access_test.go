@@ -45,7 +45,7 @@ func sendHTTP(t *testing.T, client *http.Client, url, body string, headers ...st
 func TestHTTPChecksHostAndOrigin(t *testing.T) {
 	t.Parallel()
 	cfg := testConfig(t)
-	cfg.HTTPAllowedHosts = []string{"ui.example"}
+	cfg.HTTPAllowedHosts, cfg.HTTPReadOnly = []string{"ui.example"}, new(false)
 	base := "http://" + startNode(t, cfg).HTTPAddr()
 	for headers, want := range map[string]int{
 		"Origin: " + base:                    200,
@@ -108,10 +108,48 @@ func TestAdministrativeCallsOverHTTPNeedTheAdminToken(t *testing.T) {
 	}
 }
 
+func TestAVisitorChangesNothing(t *testing.T) {
+	t.Parallel()
+	for _, mesh := range []bool{false, true} {
+		cfg := testConfig(t)
+		cfg.InsecurePlaintext, cfg.HTTPAllowedHosts = mesh, []string{"ui.example", "ui.localhost"}
+		n := startNode(t, cfg)
+		base := "http://" + n.HTTPAddr()
+		for _, sign := range []string{
+			"Host: ui.example", "Host: ui.localhost", "Host: 192.0.2.1", "Origin: https://ui.example",
+			"Forwarded: for=192.0.2.1", "Via: 1.1 lb", "X-Real-IP: 192.0.2.1", "X-Forwarded-For: 192.0.2.1", "X-Forwarded-Port: 443",
+		} {
+			for _, c := range []struct {
+				route, body, token string
+				want               int
+			}{
+				{healthRoute, "{}", "", 200},
+				{nextDueRoute, `{"pool": "email"}`, "", 401},
+				{nextDueRoute, `{"pool": "email"}`, "wrong", 401},
+				{nextDueRoute, `{"pool": "email"}`, n.AdminToken().Secret, 200},
+				{"/json", `{"domain": "email", "descriptors": [{"entries": [{"key": "k"}]}]}`, "", 401},
+			} {
+				got, text := sendHTTP(t, http.DefaultClient, base+c.route, c.body, sign, "Authorization: Bearer "+c.token)
+				if got != c.want || (got != 200 && !strings.Contains(text, "http_read_only: false")) {
+					t.Errorf("%s with %s and token %q: got %d %s, want %d", c.route, sign, c.token, got, text, c.want)
+				}
+			}
+			_, text := sendHTTP(t, http.DefaultClient, base+"/api/permissions", "{}", sign)
+			if strings.Contains(text, "/NextDue") || !strings.Contains(text, "/QueueHealth") {
+				t.Errorf("permissions with %s: got %s", sign, text)
+			}
+		}
+		got, text := sendHTTP(t, http.DefaultClient, base+"/forward-auth/email/k=value:v", "", "X-Forwarded-Method: GET")
+		if got != 500 || !strings.Contains(text, "http_read_only: false") {
+			t.Errorf("forward auth: got %d %s", got, text)
+		}
+	}
+}
+
 func TestHTTPReadOnly(t *testing.T) {
 	t.Parallel()
 	cfg := testConfig(t)
-	cfg.HTTPReadOnly = true
+	cfg.HTTPReadOnly = new(true)
 	base := "http://" + startNode(t, cfg).HTTPAddr()
 	for route, want := range map[string]int{healthRoute: 200, nextDueRoute: 404} {
 		if got, text := sendHTTP(t, http.DefaultClient, base+route, `{"pool": "email"}`); got != want {

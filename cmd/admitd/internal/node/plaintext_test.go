@@ -9,6 +9,7 @@ func TestInsecurePlaintextAcceptsWritesFromAMesh(t *testing.T) {
 	t.Parallel()
 	cfg := testConfig(t)
 	cfg.InsecurePlaintext, cfg.HTTPAllowedHosts = true, []string{"admit.example"}
+	cfg.HTTPReadOnly = new(false)
 	url := "http://" + startNode(t, cfg).HTTPAddr() + acquireRoute
 	for header, want := range map[string]int{
 		"Host: admit.example":          200,

@@ -34,6 +34,7 @@ func withPolicy(t testing.TB, policy string) config.Config {
 	dir := t.TempDir()
 	cfg.Data, cfg.PolicyFile = filepath.Join(dir, "data"), filepath.Join(dir, "policy.yaml")
 	cfg.GRPCAddr, cfg.HTTPAddr = "127.0.0.1:0", "127.0.0.1:0"
+	cfg.HTTPReadOnly = new(false) // for the tests that act as a gateway
 	if err := os.WriteFile(cfg.PolicyFile, []byte(policy), 0o600); err != nil {
 		t.Fatal(err)
 	}
