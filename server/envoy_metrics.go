@@ -27,8 +27,8 @@ func newEnvoyMetrics() *envoyMetrics {
 		}, []string{"pool", "rule", "decision"}),
 		unmatched: prometheus.NewCounterVec(prometheus.CounterOpts{
 			Name: "admit_envoy_unmatched_total",
-			Help: "Envoy descriptors allowed because no rule matched. unknown is " +
-				"domain if the pool does not exist, otherwise descriptor.",
+			Help: "Envoy descriptors that matched no rule. unknown is descriptor if they were allowed, " +
+				"and domain if they got an error because no pool serves their domain.",
 		}, []string{"unknown"}),
 		overrides: prometheus.NewCounter(prometheus.CounterOpts{
 			Name: "admit_envoy_overrides_ignored_total",
@@ -64,9 +64,6 @@ func (m *envoyMetrics) decided(q *ratelimit.RateLimitQuery, rows []ratelimit.Jud
 		}
 		decision := "ok"
 		switch {
-		case d.Rule == nil && !q.Known:
-			m.unmatched.WithLabelValues("domain").Inc()
-			continue
 		case d.Rule == nil:
 			m.unmatched.WithLabelValues("descriptor").Inc()
 			continue

@@ -83,15 +83,15 @@ func (s *envoyService) ShouldRateLimit(ctx context.Context, in *ratelimitv3.Rate
 		}
 		return nil, badURL
 	}
+	if !q.Known && !shadowPoolMoved(s.store, q.Domain) { // a shadow pool must never fail a request
+		return nil, s.unknownDomain(q)
+	}
 	rows := q.Judged(res, answer.Levels)
 	s.traffic.took(q.Op, rules.revision, res)
 	if err := s.poolFullError(q.Op.Pool, rows); err != nil {
 		return nil, err
 	}
 	s.metrics.decided(q, rows)
-	if !q.Known {
-		s.warnUnknown(q.Domain)
-	}
 	return writeRateLimit(in, rows, q.OmitHeaders), nil
 }
 
@@ -141,11 +141,15 @@ func (s *envoyService) warnUnknownKeys(q *ratelimit.RateLimitQuery, rules *compi
 	}
 }
 
-func (s *envoyService) warnUnknown(domain string) {
-	if s.domainWarning.allow() {
-		s.log.Warn("no pool serves this Envoy domain, so its requests are allowed; add a pool with that name or envoy.domain",
-			"domain", domain[:min(len(domain), 256)])
+// unknownDomain returns the error for a domain that no pool serves, so that Envoy's failure_mode_deny decides. OK would
+// switch off every limit for a typo.
+func (s *envoyService) unknownDomain(q *ratelimit.RateLimitQuery) error {
+	s.metrics.unmatched.WithLabelValues("domain").Add(float64(len(q.Descriptors)))
+	const fix = "correct the gateway's domain, or add a pool with that name or envoy.domain"
+	if s.domainWarning.allow() { // a gateway discards the error's text
+		s.log.Warn("no pool serves this Envoy domain, so its requests fail; "+fix, "domain", fmt.Sprintf("%.256s", q.Domain))
 	}
+	return &admission.Error{Reason: admission.PoolNotFound, Field: "domain", Message: fmt.Sprintf("no pool serves the domain %.256q; %s", q.Domain, fix)}
 }
 
 // envoyRules caches the compiled Envoy rules of the current policy.

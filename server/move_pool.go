@@ -45,3 +45,13 @@ func domainMovedTo(r Replica, domain string) (to string) {
 	})
 	return to
 }
+
+// shadowPoolMoved reports whether a pool with that name has moved while it was in shadow mode.
+func shadowPoolMoved(r Replica, pool string) (moved bool) {
+	r.ViewAt(raftstore.ReadPoint{}, func(st *admission.State, _ admission.Instant, _ admission.Wall) {
+		for _, m := range st.Moves() {
+			moved = moved || (m.Pool == pool && m.EnvoyDomain == "")
+		}
+	})
+	return moved
+}

@@ -293,6 +293,14 @@ tests:
   promql_expr_test:
   - {expr: &full 'count by (limit) (ALERTS{alertname="AdmitPoolNearlyFull", alertstate="firing"})', eval_time: 10m}
   - {expr: *full, eval_time: 20m, exp_samples: [{labels: '{limit="tenants"}', value: 1}]}
+- name: Envoy sends an unknown domain for ten minutes, and unmatched descriptors all the time
+  interval: 1m
+  input_series:
+  - {series: 'admit_envoy_unmatched_total{job="admit", instance="a", unknown="domain"}', values: '0+60x10 600x20'}
+  - {series: 'admit_envoy_unmatched_total{job="admit", instance="a", unknown="descriptor"}', values: '0+60x30'}
+  promql_expr_test:
+  - {expr: 'count(ALERTS{alertname="AdmitEnvoyUnknownDomain", alertstate="firing"})', eval_time: 5m, exp_samples: [{value: 1}]}
+  - {expr: 'count(ALERTS{alertname="AdmitEnvoyUnknownDomain"})', eval_time: 25m}
 - name: an Envoy rule's table is full for ten minutes
   interval: 1m
   input_series:

@@ -353,6 +353,14 @@ groups:
       summary: "Pool {{ $labels.pool }} has used {{ $value | humanizePercentage }} of limits.{{ $labels.limit }}. New ones are refused from 90% in lower lanes, and then in all."
       cure: "Raise that limit, or find the client that invents names."
       runbook: docs/operate/runbook.md#admitpoolnearlyfull
+  - alert: AdmitEnvoyUnknownDomain
+    expr: sum by (job, namespace) (rate(admit_envoy_unmatched_total{unknown="domain"}[5m])) > 0
+    for: 1m
+    labels: {severity: page}
+    annotations:
+      summary: "Envoy sends a domain that no pool serves, so its requests fail or pass without limits."
+      cure: "Correct the domain in Envoy, or add a pool with that name or envoy.domain. The leader's log names it."
+      runbook: docs/operate/runbook.md#admitenvoyunknowndomain
   - alert: AdmitEnvoyTableFull
     expr: sum by (job, namespace, pool, rule) (rate(admit_envoy_table_full_total[5m])) > 0
     for: 1m

@@ -109,7 +109,7 @@ func joined(texts []string) string {
 // Match returns the first rule that matches the descriptor, or nil.
 func (r *Rules) Match(d []Entry) (found *Rule) {
 	if len(r.groups) > 0 {
-		found = first(r.groups, sorted(d))
+		found = first(r.groups, sorted(withFoldedPath(d)))
 	}
 	if len(r.ordered) > 0 {
 		if rule := first(r.ordered, d); rule != nil && (found == nil || rule.place < found.place) {
@@ -183,6 +183,9 @@ func first(groups map[string]*group, d []Entry) *Rule {
 
 // Part returns the charge for a matching descriptor with the given number of hits.
 func (r *Rule) Part(d []Entry, hits int64) admission.TakePart {
+	if len(r.Entries) == 0 {
+		d = withFoldedPath(d)
+	}
 	part := admission.TakePart{Category: r.Category, Buckets: r.Buckets, Tokens: hits, Shadow: r.Shadow}
 	if r.owned || r.Tenant != "" {
 		part.Tenant = r.tenant(d)

@@ -53,7 +53,8 @@ func TestTheFirstRuleThatMatchesDecides(t *testing.T) {
 		{"health", d("path", "/healthz")},
 		{"static", d("path", "/static/a.css")},
 		{"static", d("path", "/static/")},
-		{"any", d("path", "/static")},
+		{"static", d("path", "/static")},
+		{"any", d("path", "/statics")},
 		{"any", d("path", "")},
 		{"any", d("path", "/late")},
 		{"both", d("path", "/login", "ip", "10.1.1.1")},
@@ -73,6 +74,32 @@ func TestTheFirstRuleThatMatchesDecides(t *testing.T) {
 		}
 		if got != c.want {
 			t.Errorf("%v is for rule %q, want %q", c.d, got, c.want)
+		}
+	}
+}
+
+func TestPathsFoldUnlessARuleUsesEntries(t *testing.T) {
+	rules := descriptor.Compile(edge(
+		admission.EnvoyRule{Name: "imported", Entries: []admission.EnvoyEntry{{Key: "path", Value: "/Export*"}}},
+		admission.EnvoyRule{Name: "login", Match: match{"path": "/Login"}},
+		admission.EnvoyRule{Name: "api", Match: match{"path": "/api/*"}},
+		admission.EnvoyRule{Name: "other", Match: match{"url": "/login"}},
+	))
+	for _, c := range []struct{ key, value, want string }{
+		{"path", "/login", "login"},
+		{"path", "/LOGIN/", "login"},
+		{"path", "/login;a", "login"},
+		{"path", "/API/Users/", "api//api/users"},
+		{"path", "/Export/A", "imported//Export/A"},
+		{"path", "/export/a", ""},
+		{"url", "/LOGIN", ""},
+	} {
+		got := ""
+		if r := rules.Match(d(c.key, c.value)); r != nil {
+			got = r.Part(d(c.key, c.value), 1).Tenant
+		}
+		if got != c.want {
+			t.Errorf("%s=%s is charged to %q, want %q", c.key, c.value, got, c.want)
 		}
 	}
 }

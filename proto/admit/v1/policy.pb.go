@@ -818,6 +818,7 @@ type EnvoyRule struct {
 	Name string `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
 	// The descriptor's exact set of keys, 1 to 16, in any order. Each value is a
 	// literal of up to 512 bytes, `*` for any value, or a prefix followed by `*`.
+	// The value of the key `path` ignores case, `;parameters` and a trailing slash.
 	// A descriptor with a duplicate key does not match. Required unless
 	// `entries` is set.
 	Match map[string]string `protobuf:"bytes,2,rep,name=match,proto3" json:"match,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"`

@@ -187,8 +187,12 @@ func TestEnvoyDomain(t *testing.T) {
 		t.Errorf("got headers %s despite omit_headers", got)
 	}
 	e.wantMetric(`admit_envoy_descriptors_total{decision="ok",pool="gateway",rule="user"} 1`)
-	e.want(e.ask("gateway", 0, user), "OK | OK 0")
-	e.want(e.ask("typo", 0, user), "OK | OK 0")
+	for _, domain := range []string{"gateway", "typo"} { // a pool with envoy.domain does not serve its name
+		_, err := e.ShouldRateLimit(Soon(t), &ratelimitv3.RateLimitRequest{Domain: domain, Descriptors: []*rlDescriptor{user}})
+		if status.Code(err) != codes.NotFound || !strings.Contains(err.Error(), domain) {
+			t.Errorf("%s: got %v, want NotFound", domain, err)
+		}
+	}
 	e.wantMetric(`admit_envoy_unmatched_total{unknown="domain"} 2`)
 	if log := strings.Join(e.h.Log.Lines(), "\n"); strings.Count(log, "no pool serves this Envoy domain") != 1 {
 		t.Errorf("want one warning, got\n%s", log)

@@ -158,7 +158,6 @@ func TestEnvoysRequests(t *testing.T) {
 	e.want(e.ask("edge", 0, entries("often", "x")), "OK | OK often 50/SECOND 4 1s")
 	e.want(e.ask("edge", 0, entries("shut", "x")), "OVER_LIMIT | OVER_LIMIT shut 0/UNKNOWN 0 1s")
 	e.want(e.ask("edge", 0, entries("path", "/healthz"), entries("nobody", "knows")), "OK | OK 4294967295 | OK 0")
-	e.want(e.ask("elsewhere", 0, login("10.0.0.1"), login("10.0.0.2")), "OK | OK 0 | OK 0")
 }
 
 // All descriptors are decided together: where one is over, the others take nothing.

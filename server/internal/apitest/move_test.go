@@ -23,11 +23,11 @@ func TestEnvoyDoesNotFailOpenForAMovedPool(t *testing.T) {
 	apply := func(op admission.Op) { e.store.apply(raftstore.Request{Op: op}) }
 	check := func(when any) {
 		t.Helper()
-		for domain, want := range map[string]string{"front": "OVER_LIMIT", "watched": "OK", "unknown": "OK"} {
+		for domain, want := range map[string]string{"front": "OVER_LIMIT", "watched": "OK", "unknown": "UNKNOWN"} {
 			got, err := e.ShouldRateLimit(t.Context(), &ratelimitv3.RateLimitRequest{
 				Domain: domain, Descriptors: []*rlDescriptor{entries("generic_key", "site"), entries("k", "v")},
 			})
-			if got.GetOverallCode().String() != want {
+			if got.GetOverallCode().String() != want || (err != nil) != (domain == "unknown") {
 				t.Errorf("%v: domain %s got %v, %v; want %s", when, domain, got, err, want)
 			}
 		}

@@ -116,7 +116,7 @@ func (r *fileReader) doubtAsEnvoy(f *field, c *choice, value string) {
 	switch {
 	case f.entry.IsAddress() && strings.HasSuffix(value, "/64"):
 		r.doubt(f.name + " counts an IPv6 network, but Envoy's remote_address counts each address; without proxies, write header:client")
-	case f.entry.IsPath() && value != descriptor.FoldPath(value):
+	case f.entry.IsPath() && f.entry.Key != descriptor.PathKey && value != descriptor.FoldPath(value):
 		r.doubt(f.name + " ignores case, a trailing slash and ;parameters, but Envoy's values keep them; write header:path")
 	case f.entry.IsHeader() && slices.Equal(c.names, []string{"path"}) && value != r.table.column("uri").value:
 		r.doubt(f.name + " has no query, but Envoy's :path header has one; write header:uri for that, or path:path")
