@@ -152,6 +152,7 @@ func TestTheEnvoyPageIsTrue(t *testing.T) {
 		}
 		for i, target := range []string{
 			"/login", "/login?next=1", "/login?", "//login", "/./login", "/a/../login", "/%6cogin", "/%6C%6F%67%69%6E", "/%2e/login",
+			"/login/", "/login;a", "/LOGIN",
 		} {
 			// A slow machine may see a token refilled, but not three in a row.
 			status := http.StatusOK
@@ -163,7 +164,7 @@ func TestTheEnvoyPageIsTrue(t *testing.T) {
 			}
 		}
 		for target, want := range map[string]int{
-			"/%2Flogin": http.StatusBadRequest, "/login/": http.StatusOK, "/login;a": http.StatusOK, "/LOGIN": http.StatusOK,
+			"/%2Flogin": http.StatusBadRequest, "/logins": http.StatusOK,
 		} {
 			if status, _ := envoy.get(t, target, nil); status != want {
 				t.Errorf("%s: status %d, want %d", target, status, want)
