@@ -3,7 +3,6 @@ package node
 import (
 	"context"
 	_ "embed"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"os"
@@ -52,7 +51,7 @@ func (n *Node) startPolicy(ctx context.Context) error {
 // proposePolicy tries to apply the first policy. It returns false without an error if leadership or the quorum
 // was lost, the outcome is unknown, or a policy was applied meanwhile. The caller then checks again.
 func (n *Node) proposePolicy(ctx context.Context) (applied bool, err error) {
-	first, data, err := loadPolicy(n.cfg.PolicyFile)
+	first, sum, err := loadPolicy(n.cfg.PolicyFile)
 	if err != nil {
 		return false, err
 	}
@@ -76,7 +75,7 @@ func (n *Node) proposePolicy(ctx context.Context) (applied bool, err error) {
 			return true, nil
 		}
 		n.security.reloads.Record(reload.Policy, nil)
-		return true, n.recordPolicyFile(data, res.Revision)
+		return true, n.recordPolicyFile(sum, res.Revision)
 	case res.Err.Reason == admission.RevisionConflict:
 		return false, nil
 	}
@@ -97,19 +96,21 @@ func LoadPolicy(file string) (admission.Policy, error) {
 	return p, err
 }
 
-// loadPolicy is LoadPolicy that also returns the file's settings, in the form that the node records.
-func loadPolicy(file string) (p admission.Policy, data []byte, err error) {
-	if file == "" {
-		file, data = "sample.yaml", samplePolicy
-	} else if data, err = readPolicyFile(file); err != nil {
-		return p, nil, err
+// loadPolicy is LoadPolicy that also returns the file's policySum.
+func loadPolicy(file string) (p admission.Policy, sum string, err error) {
+	name, text := "sample.yaml", samplePolicy
+	if file != "" {
+		name = file
+		text, err = readPolicyFile(file)
+		if err != nil {
+			return p, "", err
+		}
 	}
-	message, p, err := policy.Load(file, data)
+	message, p, err := policy.Load(name, text)
 	if err != nil {
-		return p, nil, err
+		return p, "", err
 	}
-	data, err = json.Marshal(message)
-	return p, data, err
+	return p, policySum(message), nil
 }
 
 func readPolicyFile(file string) ([]byte, error) {

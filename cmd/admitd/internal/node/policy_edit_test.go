@@ -1,9 +1,9 @@
 package node
 
 import (
-	"errors"
 	"fmt"
 	"log/slog"
+	"net/http"
 	"os"
 	"path/filepath"
 	"strings"
@@ -12,6 +12,7 @@ import (
 
 	"github.com/admitd/admit/admission"
 	"github.com/admitd/admit/internal/policy"
+	"github.com/admitd/admit/internal/rpc/errinfo"
 	admitv1 "github.com/admitd/admit/proto/admit/v1"
 	"github.com/admitd/admit/raftstore"
 )
@@ -38,6 +39,16 @@ func wantSlots(t *testing.T, when string, n *Node, slots int64) {
 	}
 }
 
+func awaitRevision(t *testing.T, n *Node, want int64) {
+	t.Helper()
+	for ctx := soon(t); ctx.Err() == nil; time.Sleep(policyPoll) {
+		if _, revision := n.Policy(); revision == want {
+			return
+		}
+	}
+	t.Fatalf("the node did not reach revision %d", want)
+}
+
 func TestOnlyAnEditedPolicyFileIsApplied(t *testing.T) {
 	cfg := testConfig(t)
 	cfg.PolicyFile = filepath.Join(t.TempDir(), "policy.yaml")
@@ -55,7 +66,7 @@ func TestOnlyAnEditedPolicyFileIsApplied(t *testing.T) {
 	}
 	applyByHand(t, n, 5)
 	restart("the founding file", poolWithSlots(1)+"\n# a note\n", 5, false)
-	if err := n.recordPolicyFile([]byte(poolWithSlots(1)), 1); err != nil {
+	if err := n.recordPolicyFile(checksum([]byte(poolWithSlots(1))), 1); err != nil {
 		t.Fatal(err)
 	}
 	restart("the founding file as 0.6.0 recorded it", poolWithSlots(1), 5, false)
@@ -77,6 +88,33 @@ func TestOnlyAnEditedPolicyFileIsApplied(t *testing.T) {
 	restart("first read", poolWithSlots(4), 1, false)
 }
 
+func TestANodeDrainsNothingByItself(t *testing.T) {
+	cfg := withPolicy(t, "pools: [{name: jobs}, {name: other}]")
+	n := startNode(t, cfg)
+	const schedule = "/api/admit.v1.DueWorkService/Schedule"
+	takesJob := func(key string) bool {
+		_, text := sendHTTP(t, http.DefaultClient, "http://"+n.HTTPAddr()+schedule, `{"pool": "jobs", "entries": [{"tenant": "a", "key": "`+key+`"}]}`)
+		return strings.Contains(text, "STATUS_SCHEDULED")
+	}
+	if !takesJob("first") {
+		t.Fatal("the first job was refused")
+	}
+	n.Stop()
+	write(t, cfg.PolicyFile, "pools: [{name: other}]")
+	n = startNode(t, cfg)
+	if err := n.PolicyFileError(); errinfo.Reason(err) != "IN_USE" || !takesJob("second") {
+		t.Errorf("want the edit refused and the pool working, got %v", err)
+	}
+
+	message, _, _ := policy.Load("policy.yaml", []byte("pools: [{name: other}]"))
+	if _, err := n.server.ApplyPolicy(soon(t), "ops", &admitv1.ApplyPolicyRequest{Policy: message, Drain: true}); err != nil {
+		t.Fatal(err)
+	}
+	if err := n.ApplyPolicyFile(soon(t)); err != nil {
+		t.Errorf("after the operator applied the edit: %v", err)
+	}
+}
+
 func TestAMemberAppliesAnEditOnce(t *testing.T) {
 	c := newTrio(t)
 	file, backups := filepath.Join(t.TempDir(), "policy.yaml"), t.TempDir()
@@ -93,18 +131,20 @@ func TestAMemberAppliesAnEditOnce(t *testing.T) {
 	}
 	wantSlots(t, "after a follower's edit", leader, 2)
 	applyByHand(t, leader, 3)
+	awaitRevision(t, late, 3)
+	write(t, file, poolWithSlots(2)) // as a deployment tool would: the file is now newer than the policy
 	if err := late.ApplyPolicyFile(soon(t)); err != nil {
 		t.Fatal(err)
 	}
 	wantSlots(t, "after a late node read the same edit", leader, 3)
 
 	applyByHand(t, leader, 4)
+	awaitRevision(t, late, 4)
 	write(t, file, poolWithSlots(3))
-	// A file system's clock is coarse.
-	if err := errors.Join(os.Chtimes(file, time.Time{}, time.Now()), leader.ApplyPolicyFile(soon(t))); err != nil {
+	if err := late.ApplyPolicyFile(soon(t)); err != nil {
 		t.Fatal(err)
 	}
-	wantSlots(t, "after an edit back to an earlier revision", leader, 3)
+	wantSlots(t, "after an edit back to a revision that the node had seen", leader, 3)
 
 	late.Stop()
 	replacement := c.cfgs[(i+2)%3]

@@ -9,7 +9,6 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
-	"reflect"
 	"slices"
 	"time"
 
@@ -23,7 +22,12 @@ import (
 	admitv1 "github.com/admitd/admit/proto/admit/v1"
 )
 
-// This file applies policy_file when its content has changed since this node last read it.
+// This file applies each edit of policy_file once. An edit is a change of the file's settings since this node last read
+// it. The node applies it as `admitctl policy apply` would without flags, unless the cluster has had that policy since.
+// For example, node A applies an edit, an operator applies another policy, and node B restarts: B leaves that policy.
+//
+// Policies are compared by policySum. The record has the sum of the file as written, without the defaults, so that a
+// release with a new default does not make it an edit.
 
 const (
 	// policyRecordFile is in the data directory. It has the SHA-256 of policy_file's settings, and the revision that was in
@@ -36,12 +40,12 @@ const (
 	policyFileTimeout = 30 * time.Second
 )
 
-// ForcePolicyFile makes the node apply policy_file at this start even if it is unchanged, or deletes stored data.
+// ForcePolicyFile makes the node apply policy_file at this start even if it is unchanged, drains a pool or deletes stored data.
 func ForcePolicyFile() Option {
 	return func(n *Node) { n.forcePolicyFile = true }
 }
 
-// ApplyPolicyFile applies policy_file if it was edited. Pools, lanes and categories that it omits are drained. After an
+// ApplyPolicyFile applies policy_file if it was edited. It refuses an edit that needs --drain or --force. After an
 // error, which is logged and exported, the current policy stays and the next call tries again.
 func (n *Node) ApplyPolicyFile(ctx context.Context) error {
 	return n.followPolicyFile(ctx, false)
@@ -83,7 +87,7 @@ func isTransient(err error) bool {
 }
 
 func (n *Node) applyEdit(ctx context.Context, force bool) error {
-	data, err := readPolicyFile(n.cfg.PolicyFile)
+	text, err := readPolicyFile(n.cfg.PolicyFile)
 	if err != nil {
 		return err
 	}
@@ -93,30 +97,30 @@ func (n *Node) applyEdit(ctx context.Context, force bool) error {
 	}
 	var history []admission.RevisionRow
 	n.store.View(func(st *admission.State, _ admission.Instant, _ admission.Wall) { history = st.Revisions() })
-	current := history[len(history)-1]
-	sameText := lastSum == policySum(data) // a node that founded its cluster under 0.6.0 recorded the text
-	message, next, invalid := policy.Load(n.cfg.PolicyFile, data)
-	if invalid == nil { // so that a comment or a new layout is no edit
-		data, invalid = json.Marshal(message)
-	}
-	switch {
-	case invalid != nil && lastSum == "": // record it, so that its correction is an edit
-		return errors.Join(invalid, n.recordPolicyFile(data, current.Revision))
-	case invalid != nil:
+	current := history[len(history)-1].Revision
+	message, next, invalid := policy.Load(n.cfg.PolicyFile, text)
+	if invalid != nil {
+		if lastSum == "" { // record it, so that its correction is an edit
+			return errors.Join(invalid, n.recordPolicyFile(checksum(text), current))
+		}
 		return invalid
+	}
+	sum, inForce := policySum(message), lastRevisionWith(history, next)
+	switch {
 	case force:
-	case sameText, lastSum == policySum(data), reflect.DeepEqual(next, current.Policy):
-		return n.recordPolicyFile(data, current.Revision)
+	case lastSum == sum, inForce == current,
+		lastSum == checksum(text): // a node that founded its cluster under 0.6.0 recorded the text
+		return n.recordPolicyFile(sum, current)
 	case lastSum == "":
 		n.log.Info("keeping the stored policy, which differs from policy_file; to use the file, edit it or run admitctl policy apply",
-			"policy_file", n.cfg.PolicyFile, "policy", current.Revision)
-		return n.recordPolicyFile(data, current.Revision)
-	case n.superseded(next, history, lastRevision):
+			"policy_file", n.cfg.PolicyFile, "policy", current)
+		return n.recordPolicyFile(sum, current)
+	case inForce > lastRevision:
 		n.log.Info("keeping the current policy, which has replaced this edit of policy_file; to return to the file, run admitctl policy apply",
-			"policy_file", n.cfg.PolicyFile, "policy", current.Revision)
-		return n.recordPolicyFile(data, current.Revision)
+			"policy_file", n.cfg.PolicyFile, "policy", current)
+		return n.recordPolicyFile(sum, current)
 	}
-	req := &admitv1.ApplyPolicyRequest{Policy: message, ExpectedRevision: &current.Revision, Drain: true, Force: force}
+	req := &admitv1.ApplyPolicyRequest{Policy: message, ExpectedRevision: &current, Drain: force, Force: force}
 	applied, err := n.server.ApplyPolicy(ctx, appliedFromFile, req)
 	if err != nil {
 		return err
@@ -124,27 +128,28 @@ func (n *Node) applyEdit(ctx context.Context, force bool) error {
 	if applied.GetChanged() {
 		n.log.Info("applied the policy file", "policy", applied.GetRevision(), "policy_file", n.cfg.PolicyFile)
 	}
-	return n.recordPolicyFile(data, applied.GetRevision())
+	return n.recordPolicyFile(sum, applied.GetRevision())
 }
 
-// superseded reports whether an edit was already applied after the given revision, by another node or by hand.
-// Applying it again would undo a newer policy. But a file that was written after the current policy is a deliberate
-// return. The time of a member's linked file shows nothing, because Kubernetes writes a ConfigMap anew for each pod.
-func (n *Node) superseded(edit admission.Policy, history []admission.RevisionRow, since int64) bool {
-	stat := os.Stat
-	if n.cfg.Clustered() {
-		stat = os.Lstat
+// lastRevisionWith returns the latest revision that has the policy, or 0.
+func lastRevisionWith(history []admission.RevisionRow, p admission.Policy) int64 {
+	sum := policySum(policy.ToProto(p))
+	for _, r := range slices.Backward(history) {
+		if policySum(policy.ToProto(r.Policy)) == sum {
+			return r.Revision
+		}
 	}
-	info, err := stat(n.cfg.PolicyFile)
-	if err == nil && info.Mode().IsRegular() && info.ModTime().UnixNano() > int64(history[len(history)-1].AppliedAt) {
-		return false
-	}
-	return slices.ContainsFunc(history, func(r admission.RevisionRow) bool {
-		return r.Revision > since && len(policy.Diff(policy.ToProto(r.Policy), policy.ToProto(edit))) == 0
-	})
+	return 0
 }
 
-func policySum(data []byte) string { return fmt.Sprintf("%x", sha256.Sum256(data)) }
+// policySum identifies a policy's settings, whatever the comments and layout of its file. Nodes store it, so its
+// encoding must not change. That rules out protojson and the wire format, which are not stable between releases.
+func policySum(p *admitv1.Policy) string {
+	data, _ := json.Marshal(p) // a valid policy has nothing that JSON cannot encode
+	return checksum(data)
+}
+
+func checksum(data []byte) string { return fmt.Sprintf("%x", sha256.Sum256(data)) }
 
 // readPolicyRecord returns an empty sum if the node has never read policy_file.
 func (n *Node) readPolicyRecord() (sum string, revision int64, err error) {
@@ -162,8 +167,8 @@ func (n *Node) readPolicyRecord() (sum string, revision int64, err error) {
 	return sum, revision, nil
 }
 
-func (n *Node) recordPolicyFile(data []byte, revision int64) error {
-	record := fmt.Sprintf(policyRecordFormat, policySum(data), revision)
+func (n *Node) recordPolicyFile(sum string, revision int64) error {
+	record := fmt.Sprintf(policyRecordFormat, sum, revision)
 	if err := writePrivateFile(filepath.Join(n.cfg.Data, policyRecordFile), record); err != nil {
 		return fmt.Errorf("record the content of policy_file: %w", err)
 	}
