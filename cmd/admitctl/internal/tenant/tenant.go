@@ -18,7 +18,7 @@ import (
 func (a *app) tenantCommand() *cobra.Command {
 	cmd := a.pausableCommand("tenant", "TENANT", "acme")
 	cmd.Short = "Show, pause, resume and delete tenants, and set runtime overrides"
-	cmd.AddCommand(a.tenantGetCommand(), a.tenantListCommand(), a.tenantUpdateCommand(), a.tenantSetCommand(), a.tenantUnsetCommand(), a.tenantDeleteCommand())
+	cmd.AddCommand(a.tenantGetCommand(), a.tenantListCommand(), a.tenantUpdateCommand(), a.tenantSetCommand(), a.tenantUnsetCommand(), a.tenantDeleteCommand(), a.tenantTagCommand())
 	return cmd
 }
 

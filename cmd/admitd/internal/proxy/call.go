@@ -34,8 +34,8 @@ type call struct {
 	keys *client.Keys
 	// listsModels means that the request is for the whole list of models.
 	listsModels bool
-	// tagsIDs means that the IDs of stored objects in the response get the tenant's tag (see owner.go).
-	tagsIDs bool
+	// tagsIDs is set if the IDs of stored objects in the response get the tenant's tag (see owner.go).
+	tagsIDs *provider.OwnedPath
 	// impatient means that the call does not wait for a permit or a target.
 	impatient bool
 	// stores means that the call concerns objects stored in a provider account, such as files and batches.

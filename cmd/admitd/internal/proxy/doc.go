@@ -3,7 +3,7 @@
 // A request passes through these files in order:
 //
 //   - handler.go finds its route (router.go) and tenant (caller.go, jwt.go), and parses it into a call (call.go).
-//   - owner.go checks that the stored responses and conversations that it names are its tenant's.
+//   - owner.go checks that the stored objects that it names are its tenant's.
 //   - plan.go gives it a category and a [billing.Bill] under the pool's policy (pool.go, limits.go).
 //   - serve.go is the main loop: wait for a permit (admit.go, budget.go), make an attempt, and then respond, fail over
 //     or wait again.

@@ -200,7 +200,7 @@ func (h *handler) forward(w http.ResponseWriter, c *call, x *exchange, answered 
 	}
 	if c.listsModels {
 		reverse.ModifyResponse = func(resp *http.Response) error { return h.filterModels(c, resp) }
-	} else if c.tagsIDs {
+	} else if c.tagsIDs != nil {
 		reverse.ModifyResponse = c.tagResponse
 	}
 	reverse.ServeHTTP(w, c.in)

@@ -1,76 +1,109 @@
 package provider
 
 import (
-	"bytes"
-	"encoding/json"
-	"fmt"
 	"net/http"
-	"net/url"
+	"regexp"
 	"slices"
 	"strings"
 )
 
-// This file finds the IDs of owned objects in a request. An owned object is a stored response, conversation or
-// interaction. Servers differ in the spellings that they accept, so every spelling that one might accept counts.
+// This file finds the IDs of owned objects in a path. An owned object is one that a provider stores, and that the proxy
+// binds to a tenant. Servers differ in the spellings that they accept, so every spelling that one might accept counts.
 
 var (
-	ownedKinds = []string{"responses", "conversations", "interactions"}
+	// historyKinds hold the turns of a conversation. So does a thread at Anthropic, which has no path.
+	historyKinds = []string{"responses", "conversations", "interactions"}
+	// namedKinds are those that Google identifies by the field "name". In other kinds the caller chooses that field.
+	namedKinds = []string{"files", "batches", "batchPredictionJobs", "cachedContents"}
+	// ownedKinds include vector stores and containers, because they serve the files that are in them.
+	ownedKinds = slices.Concat(historyKinds, namedKinds, []string{"uploads", "vector_stores", "containers"})
 	// ownedActions follow a kind in a path, and are not IDs.
 	ownedActions = []string{"compact", "input_tokens"}
-	// ownedFields are the top-level fields that hold an ID, without underscores. vLLM makes request_id the ID of the
-	// response, so a caller could get its tag on any ID that way.
-	ownedFields = []string{"previousresponseid", "previousinteractionid", "conversation", "promptcacheoptions", "requestid"}
+	// partKinds are reached only through an owned object, so their own IDs get no tag.
+	partKinds = []string{"items", "input_items", "parts", "file_batches"}
+
+	customMethod = regexp.MustCompile(`:[a-zA-Z]+$`)
+	createsBatch = regexp.MustCompile(`(?i):(batchGenerateContent|asyncBatchEmbedContent)/?$`)
+	// createsMessage matches Anthropic's endpoint, also at Vertex AI and Bedrock.
+	createsMessage = regexp.MustCompile(`(?i)(/messages|rawPredict|/invoke)/?$`)
 )
 
 func isOneOf(names []string, name string) bool {
 	return slices.ContainsFunc(names, func(known string) bool { return strings.EqualFold(known, name) })
 }
 
-func isOwnedField(name string) bool { return isOneOf(ownedFields, strings.ReplaceAll(name, "_", "")) }
-
 func isSeparator(r rune) bool { return r == '/' || r == '\\' }
 
-func isOwnedKind(segment string) bool {
-	segment, _, _ = strings.Cut(segment, ";") // some servers drop parameters
-	return isOneOf(ownedKinds, strings.TrimSpace(segment))
+// kindOf returns a segment without its parameters, which some servers drop, and without a method, as in files:register.
+func kindOf(segment string) string {
+	return strings.TrimSpace(segment[:strings.IndexAny(segment+";", ";:")])
 }
 
-// EndsInOwnedKind reports whether a path is that of all owned objects of one kind, such as /v1/responses.
+// EndsInOwnedKind reports whether a path is that of all owned objects of one kind, such as /v1/responses or /v1/messages.
 func EndsInOwnedKind(path string) bool {
-	path = strings.TrimRightFunc(path, isSeparator)
-	return isOwnedKind(path[strings.LastIndexFunc(path, isSeparator)+1:])
+	return isOneOf(ownedKinds, lastKind(path)) || createsMessage.MatchString(path)
 }
 
-// OwnedPath is the path of a call that creates or uses owned objects.
+func lastKind(path string) string {
+	path = strings.TrimRightFunc(path, isSeparator)
+	return kindOf(path[strings.LastIndexFunc(path, isSeparator)+1:])
+}
+
+// OwnedPath is what a call's path shows about owned objects.
 type OwnedPath struct {
 	path string
 	// ids has the start and end of each ID in path.
 	ids [][2]int
-	// items means that the path continues to the items of a conversation.
-	items bool
+	// kind is the last kind of owned object that the path names or creates, or "".
+	kind string
+	// part means that the path continues to one of partKinds.
+	part bool
+	// last is the last segment, including the base's.
+	last string
 }
 
-// OwnedPathOf parses a decoded path, which the target appends to base. owned is false for a call to any other endpoint.
-func OwnedPathOf(base, path string) (p OwnedPath, owned bool) {
-	p.path, owned = path, EndsInOwnedKind(base)
-	afterKind, end := owned, 0
+// OwnedPathOf parses a decoded path, which the target appends to base.
+func OwnedPathOf(base, path string) OwnedPath {
+	p := OwnedPath{path: path, last: lastKind(base + path)}
+	afterKind, end := isOneOf(ownedKinds, lastKind(base)), 0
+	if afterKind {
+		p.kind = lastKind(base)
+	}
 	for segment := range strings.FieldsFuncSeq(path, isSeparator) {
 		start := end + strings.Index(path[end:], segment)
 		end = start + len(segment)
-		isAction := isOneOf(ownedActions, segment) && strings.TrimRight(path[end:], "/") == ""
-		if (afterKind && !isAction) || (owned && strings.Contains(segment, "%")) { // a second decoding could hide an ID
-			p.ids = append(p.ids, [2]int{start, start + len(strings.TrimSuffix(segment, ":cancel"))})
+		if p.kind == "" && segment == "environments" && !strings.Contains(path, "%") { // their files have paths, not IDs
+			break
 		}
-		p.items = p.items || (owned && strings.EqualFold(segment, "items"))
-		afterKind = isOwnedKind(segment)
-		owned = owned || afterKind
+		isAction := isOneOf(ownedActions, segment) && strings.TrimRight(path[end:], "/") == ""
+		if (afterKind && !isAction) || (p.kind != "" && strings.Contains(segment, "%")) { // a second decoding could hide an ID
+			p.ids = append(p.ids, [2]int{start, end - len(customMethod.FindString(segment))})
+		}
+		p.part = p.part || (p.kind != "" && isOneOf(partKinds, segment))
+		afterKind = isOneOf(ownedKinds, kindOf(segment))
+		if afterKind {
+			p.kind, p.part = kindOf(segment), false
+		}
 	}
-	return p, owned
+	switch {
+	case p.kind != "":
+	case createsBatch.MatchString(path):
+		p.kind = "batches"
+	case createsMessage.MatchString(base+path) && !strings.Contains(path, "/threads/"): // OpenAI's threads have no owner
+		p.kind = "messages"
+	}
+	return p
 }
 
-// ReturnsOwned reports whether the response describes an owned object, and not items. Deleting an item returns its
-// conversation.
-func (p OwnedPath) ReturnsOwned(method string) bool { return !p.items || method == http.MethodDelete }
+// ReturnsOwned reports whether the IDs in the response are the tenant's. They are not in a listing of the whole
+// account, and a file's content must stay as it is.
+func (p OwnedPath) ReturnsOwned(method, query string) bool {
+	downloads := strings.EqualFold(p.last, "content") || strings.Contains(p.path, ":download") || strings.Contains(query, "alt=media")
+	return p.kind != "" && !downloads && (method == http.MethodPost || len(p.ids) > 0)
+}
+
+// ListsFiles reports whether the path is that of the files in an owned object, such as a vector store.
+func (p OwnedPath) ListsFiles() bool { return len(p.ids) > 0 && strings.EqualFold(p.last, "files") }
 
 // ReplaceIDs returns the path with each ID replaced.
 func (p OwnedPath) ReplaceIDs(replace func(id string) string) string {
@@ -81,59 +114,4 @@ func (p OwnedPath) ReplaceIDs(replace func(id string) string) string {
 		end = id[1]
 	}
 	return out.String() + p.path[end:]
-}
-
-// ReplaceIDs replaces the ID of each owned object that the body names, also in duplicate fields, and keeps all other
-// bytes. It fails if the request could name an object in another way. The error is for the caller.
-func (req *Request) ReplaceIDs(query string, replace func(field, id string) string) error {
-	for pair := range strings.FieldsFuncSeq(query, func(r rune) bool { return r == '&' || r == ';' }) {
-		name, _, _ := strings.Cut(pair, "=")
-		name, _ = url.QueryUnescape(name)
-		if field, _, _ := strings.Cut(name, "."); isOwnedField(field) {
-			return fmt.Errorf("%.64q must be in the body, not in the query", name)
-		}
-	}
-	if len(req.Body) == 0 {
-		return nil
-	}
-	fields, err := req.parse()
-	for name := range fields {
-		if err == nil && isOwnedField(name) {
-			req.Body, err = replaceMembers(req.Body, isOwnedField, replace)
-			req.fields = nil
-			break
-		}
-	}
-	return err
-}
-
-// replaceMembers replaces the IDs in the selected members of a valid JSON object. An ID is a string, or the ID inside an
-// object.
-func replaceMembers(object []byte, selected func(name string) bool, replace func(field, id string) string) ([]byte, error) {
-	out, copied := make([]byte, 0, len(object)), 0
-	d := json.NewDecoder(bytes.NewReader(object))
-	_, err := d.Token()
-	for err == nil && d.More() {
-		key, _ := d.Token()
-		name, _ := key.(string)
-		var value json.RawMessage
-		err = d.Decode(&value)
-		if err != nil || !selected(name) {
-			continue
-		}
-		end := int(d.InputOffset())
-		out, copied = append(out, object[copied:end-len(value)]...), end
-		var id string
-		switch {
-		case value[0] == '{' && isOwnedField(name):
-			isID := func(inner string) bool { return isOneOf([]string{"id", "comparison_response_id"}, inner) }
-			value, err = replaceMembers(value, isID, func(_, id string) string { return replace(name, id) })
-		case json.Unmarshal(value, &id) != nil:
-			err = fmt.Errorf("%.64q is %.64s, but must be a string", name, value)
-		case id != "":
-			value, err = json.Marshal(replace(name, id))
-		}
-		out = append(out, value...)
-	}
-	return append(out, object[copied:]...), err
 }

@@ -17,11 +17,14 @@ func TestEveryIDInAPathIsFound(t *testing.T) {
 		{"", `/v1\conversations\id/items/msg`, `/v1\conversations\ID/items/msg`},
 		{"", "/v1/responses/id/%2e%2e%2fother", "/v1/responses/ID/%2E%2E%2FOTHER"},
 		{"", "/v1beta/interactions/id:cancel", "/v1beta/interactions/ID:cancel"},
+		{"", "/download/v1beta/files/id:download", "/download/v1beta/files/ID:download"},
+		{"", "/v1/messages/batches/id/results", "/v1/messages/batches/ID/results"},
+		{"", "/v1/vector_stores/a/files/b/content", "/v1/vector_stores/A/files/B/content"},
 		{"/v1/responses/", "/id/cancel", "/ID/cancel"},
 	} {
-		p, owned := OwnedPathOf(c.base, c.path)
-		if got := p.ReplaceIDs(strings.ToUpper); !owned || got != c.want {
-			t.Errorf("%s became %s, %t; want %s", c.path, got, owned, c.want)
+		p := OwnedPathOf(c.base, c.path)
+		if got := p.ReplaceIDs(strings.ToUpper); p.kind == "" || got != c.want {
+			t.Errorf("%s became %s, %q; want %s", c.path, got, p.kind, c.want)
 		}
 	}
 }
@@ -33,12 +36,14 @@ func TestEveryIDInABodyIsFound(t *testing.T) {
 		`{"conversation":{"id":"a", "x":"y", "ID":"b"},"request_id":"c"}`:   `{"conversation":{"id":"A", "x":"y", "ID":"B"},"request_id":"C"}`,
 		`{"conversation":"","id":"a","metadata":{"conversation":"a"}}`:      `{"conversation":"","id":"a","metadata":{"conversation":"a"}}`,
 		`{"prompt_cache_options":{"ttl":"a","comparison_response_id":"b"}}`: `{"prompt_cache_options":{"ttl":"a","comparison_response_id":"B"}}`,
+		`{"x":[{"file_ids":["a", "b"],"y":"c"},"d",{"fileUri":"files/e"}]}`: `{"x":[{"file_ids":["A", "B"],"y":"c"},"d",{"fileUri":"files/E"}]}`,
+		`{"conversation":1}`:                 "",
 		`{"conversation":["a"]}`:             "",
 		`{"conversation":{"id":{"id":"a"}}}`: "",
 		`previous_response_id=a`:             "",
 	} {
 		req := &Request{Body: []byte(body)}
-		err := req.ReplaceIDs("", func(_, id string) string { return strings.ToUpper(id) })
+		err := req.UntagIDs(OwnedPathOf("", "/v1/responses"), "", func(id string) (string, bool) { return strings.ToUpper(id), true })
 		if (err != nil) != (want == "") || (err == nil && string(req.Body) != want) {
 			t.Errorf("%s became %s, %v; want %s", body, req.Body, err, want)
 		}
@@ -55,8 +60,8 @@ func TestOnlyOwnedIDsAreTagged(t *testing.T) {
 		body := strings.NewReplacer("+a", "", "+b", "").Replace(want)
 		for _, source := range []io.Reader{strings.NewReader(body), iotest.OneByteReader(strings.NewReader(body))} {
 			resp := &http.Response{Header: http.Header{"Content-Type": {kind}}, Body: io.NopCloser(source)}
-			TagIDs(resp, func(id string) string { return "+" + id })
-			if got, err := io.ReadAll(resp.Body); err != nil || string(got) != want {
+			OwnedPathOf("", "/v1/responses").TagIDs(http.MethodPost, resp, func(id string) string { return id + "+" + id })
+			if got, err := io.ReadAll(resp.Body); err != nil || string(got) != strings.Replace(want, `\u0062`, "b", 1) {
 				t.Errorf("got %s, %v; want %s", got, err, want)
 			}
 		}

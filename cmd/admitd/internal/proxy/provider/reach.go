@@ -72,7 +72,7 @@ func (e *endpoint) reachOf(method string, segments []string) Reach {
 	switch {
 	case kind != "" && !namesObject && method != http.MethodPost, method == http.MethodDelete && slices.Contains(segments, "models"):
 		return WholeAccount
-	case isOwnedKind(kind):
+	case isOneOf(historyKinds, kind):
 		return OwnObject
 	case e.creates && !namesObject && (e.PathModel != "" || slices.Contains(mediaEndpoints, e.Endpoint)):
 		return RunsModel
