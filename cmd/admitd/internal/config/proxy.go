@@ -24,6 +24,8 @@ type Proxy struct {
 	// These configure the embedded node: a single node that runs inside the proxy's process if Cluster is empty.
 	Data, PolicyFile, GRPCAddr, HTTPAddr string
 	HoldFeatureLevel                     bool
+	// BackupDir is besideData by default. Empty means no scheduled backups.
+	BackupDir string
 
 	// PIDFile, unless empty, turns on restarts by SIGUSR2.
 	PIDFile string
@@ -36,6 +38,10 @@ type Proxy struct {
 // category of a pool: three quarters of its sessionWaits. See package waitlimit.
 const maxMaxWaiting = 3072
 
+// besideData stands for the default backup_dir, which depends on data: a restore replaces that directory, so the
+// backups are next to it.
+const besideData = "DATA-backups"
+
 // DefaultProxy returns a proxy's default settings.
 func DefaultProxy() Proxy {
 	node := DefaultConfig()
@@ -46,7 +52,7 @@ func DefaultProxy() Proxy {
 		},
 		route: defaultRoute(),
 		Data:  defaultProxyData(node.Data, os.Getenv("ADMIT_IMAGE_VOLUME")), GRPCAddr: node.GRPCAddr, HTTPAddr: node.HTTPAddr,
-		LogLevel: node.LogLevel, LogFormat: node.LogFormat,
+		BackupDir: besideData, LogLevel: node.LogLevel, LogFormat: node.LogFormat,
 	}
 }
 
@@ -94,6 +100,7 @@ func bindProxy(f *pflag.FlagSet, c *Proxy) {
 
 	f.StringVar(&c.PolicyFile, "policy-file", c.PolicyFile, "the embedded node's policy file; an edit applies at the next start or on SIGHUP (default: a sample policy)")
 	f.StringVar(&c.Data, "data", c.Data, "data directory of the embedded node")
+	f.StringVar(&c.BackupDir, "backup-dir", c.BackupDir, "directory for the embedded node's hourly backups; empty turns them off")
 	f.BoolVar(&c.HoldFeatureLevel, "hold-feature-level", c.HoldFeatureLevel, "after an upgrade, keep the embedded node's data usable by the previous release until admitctl cluster upgrade is run")
 	f.StringVar(&c.GRPCAddr, "grpc-addr", c.GRPCAddr, "loopback address of the embedded node's API; a free port if the default is taken")
 	f.StringVar(&c.HTTPAddr, "http-addr", c.HTTPAddr, "loopback address of the embedded node's web UI; a free port if the default is taken")
@@ -113,6 +120,7 @@ func bindProxy(f *pflag.FlagSet, c *Proxy) {
 
 	c.warnIfEmpty(f, "", emptyInRoute)
 	c.warnIfEmpty(f, "", map[string]string{
+		"backup-dir":      "no scheduled backups are taken",
 		"token-file":      "no bearer token limits the proxy's role",
 		"metrics-addr":    "no metrics or health checks are served",
 		"pid-file":        "SIGUSR2 does not restart the proxy",
@@ -156,7 +164,14 @@ func (c Proxy) WithRoutesOf(next Proxy) (_ Proxy, needsRestart bool) {
 func (c Proxy) Node() Config {
 	node := DefaultConfig()
 	node.Data, node.PolicyFile, node.GRPCAddr, node.HTTPAddr = c.Data, c.PolicyFile, c.GRPCAddr, c.HTTPAddr
-	node.HoldFeatureLevel = c.HoldFeatureLevel
+	node.HoldFeatureLevel, node.BackupDir = c.HoldFeatureLevel, c.BackupDir
+	if c.BackupDir == besideData {
+		data, err := filepath.Abs(c.Data) // "." and "data/" need a name to append to
+		if err != nil {
+			data = filepath.Clean(c.Data)
+		}
+		node.BackupDir = data + "-backups"
+	}
 	return node
 }
 
@@ -227,8 +242,8 @@ func (c Proxy) checkAdmit(wrong *problems) {
 		checkLoopback(wrong, "http_addr", c.HTTPAddr)
 		return
 	}
-	if d := DefaultProxy(); c.PolicyFile != "" || c.Data != d.Data || c.GRPCAddr != d.GRPCAddr || c.HTTPAddr != d.HTTPAddr {
-		wrong.add("cluster", "cannot be combined with policy_file, data, grpc_addr or http_addr, which are for an embedded node; use admitctl policy apply")
+	if d := DefaultProxy(); c.PolicyFile != "" || c.Data != d.Data || c.BackupDir != d.BackupDir || c.GRPCAddr != d.GRPCAddr || c.HTTPAddr != d.HTTPAddr {
+		wrong.add("cluster", "cannot be combined with policy_file, data, backup_dir, grpc_addr or http_addr, which are for an embedded node; use admitctl policy apply")
 	}
 	checkNodes(wrong, "cluster", c.Cluster)
 	checkClientFiles(wrong, c.CACert, c.Cert, c.Key, c.TokenFile)

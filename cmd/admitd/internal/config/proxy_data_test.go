@@ -28,3 +28,24 @@ func TestProxyDataMovesOnlyIntoTheImagesVolume(t *testing.T) {
 		}
 	}
 }
+
+func TestTheEmbeddedNodeIsBackedUpByDefault(t *testing.T) {
+	t.Chdir(t.TempDir())
+	here, err := os.Getwd()
+	if err != nil {
+		t.Fatal(err)
+	}
+	for text, want := range map[string]string{
+		"data: /srv/proxy/":                 "/srv/proxy-backups",
+		"data: data":                        here + "/data-backups",
+		"data: .":                           here + "-backups",
+		"{data: data, backup_dir: }":        here + "/data-backups",
+		"{data: data, backup_dir: /mnt/up}": "/mnt/up",
+		`{data: data, backup_dir: ""}`:      "",
+	} {
+		c, err := loadProxyText(t, text, noEnv, "--target=http://127.0.0.1:1", "--pool=p", "--tenant=acme")
+		if got := c.Node().BackupDir; err != nil || got != want {
+			t.Errorf("%s: got %q, %v, want %q", text, got, err, want)
+		}
+	}
+}
