@@ -6,21 +6,47 @@ package objectid
 
 import (
 	"crypto/hmac"
+	"crypto/rand"
 	"crypto/sha256"
 	"encoding/base64"
+	"encoding/hex"
 	"fmt"
 	"regexp"
+	"strings"
 )
 
-// TagLength is the length of a tag with its underscore. OpenAI's IDs have up to 55 characters, and clients allow 64.
+// tagLength is the length of a tag with its underscore. OpenAI's IDs have up to 55 characters, and clients allow 64.
 // That leaves 48 bits, and each guess takes a request.
-const TagLength = 9
+const tagLength = 9
+
+const hashBytes = 6
+
+func hash(secret []byte, tenant, id string) []byte {
+	mac := hmac.New(sha256.New, secret)
+	fmt.Fprintf(mac, "%d:%s%s", len(tenant), tenant, id)
+	return mac.Sum(nil)[:hashBytes]
+}
 
 // Tagged returns a provider's ID with the tenant's tag. secret is the pool's.
 func Tagged(secret []byte, tenant, id string) string {
-	mac := hmac.New(sha256.New, secret)
-	fmt.Fprintf(mac, "%d:%s%s", len(tenant), tenant, id)
-	return id + "_" + base64.RawURLEncoding.EncodeToString(mac.Sum(nil))[:TagLength-1]
+	return id + "_" + base64.RawURLEncoding.EncodeToString(hash(secret, tenant, id))
+}
+
+// New returns a random ID for the provider to use, which ends in its own tag. It is for an object whose ID reaches the
+// tenant without passing the proxy. The tag is in hex, because Gemini allows only 40 lower-case letters and digits.
+func New(secret []byte, tenant string) string {
+	id := strings.ToLower(rand.Text()[:26])
+	return id + hex.EncodeToString(hash(secret, tenant, id))
+}
+
+// Untag returns the provider's ID, and whether Tagged or New made the argument for this tenant.
+func Untag(secret []byte, tenant, tagged string) (id string, ok bool) {
+	id = tagged[:max(len(tagged)-tagLength, 0)]
+	if hmac.Equal([]byte(tagged), []byte(Tagged(secret, tenant, id))) {
+		return id, true
+	}
+	end := max(len(tagged)-hex.EncodedLen(hashBytes), 0)
+	return tagged, hmac.Equal([]byte(tagged[end:]), hex.AppendEncode(nil, hash(secret, tenant, tagged[:end])))
 }
 
 // resourceName is strict, so that a name cannot hold a second ID.

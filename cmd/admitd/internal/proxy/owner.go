@@ -1,10 +1,10 @@
 package proxy
 
 import (
-	"crypto/hmac"
 	"errors"
 	"net/http"
 	"net/url"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -53,16 +53,28 @@ func (h *handler) checkOwner(c *call, req *provider.Request) *refusal {
 	} else if err != nil {
 		return refuse(http.StatusBadRequest, "INVALID_BODY", "%v", err)
 	}
+	if secret := *c.route.pool.secret.Load(); c.uploadCommand() == "start" && strings.HasSuffix(req.Path, "/files") && len(secret) > 0 {
+		req.NameFile(objectid.New(secret, c.caller.tenant)) // the SDK sends the file straight to Google, and gets its ID from there
+	}
 	if req.ContentType != "" {
 		c.in.Header.Set("Content-Type", req.ContentType)
 	}
 	return nil
 }
 
-// continuesUpload reports whether the body is a piece of a file, in a resumable upload to Gemini.
+var uploadPath = regexp.MustCompile(`/upload/v\w+/(files|fileSearchStores/[\w-]+:uploadToFileSearchStore)$`)
+
+// uploadCommand returns the step of a resumable upload to Gemini, or "".
+func (c *call) uploadCommand() string {
+	if !uploadPath.MatchString(c.url.Path) {
+		return ""
+	}
+	return c.in.Header.Get("X-Goog-Upload-Command")
+}
+
+// continuesUpload reports whether the body is a piece of a file.
 func (c *call) continuesUpload() bool {
-	return strings.Contains(c.url.Path, "/upload/") && c.in.URL.Query().Has("upload_id") &&
-		strings.HasPrefix(c.in.Header.Get("X-Goog-Upload-Command"), "upload")
+	return strings.HasPrefix(c.uploadCommand(), "upload") && c.in.URL.Query().Get("upload_id") != ""
 }
 
 // untagCursors removes the tags from the IDs that select a page of a list.
@@ -91,11 +103,12 @@ func (g routeGroup) basePath() string {
 // untag returns the provider's ID, if the tag is that of the call's tenant. The tag may be from any route of the
 // group, because a conversation can change its model.
 func (c *call) untag(tagged string) (id string, ok bool) {
-	id = tagged[:max(len(tagged)-objectid.TagLength, 0)]
-	return id, slices.ContainsFunc(c.group, func(r *route) bool {
-		secret := *r.pool.secret.Load()
-		return len(secret) > 0 && hmac.Equal([]byte(tagged), []byte(objectid.Tagged(secret, c.caller.tenant, id)))
-	})
+	for _, r := range c.group {
+		if secret := *r.pool.secret.Load(); len(secret) > 0 && !ok {
+			id, ok = objectid.Untag(secret, c.caller.tenant, tagged)
+		}
+	}
+	return id, ok
 }
 
 // notOwned returns the refusal for an ID whose tag is wrong, or cannot be checked.

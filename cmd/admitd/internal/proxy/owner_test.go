@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io"
 	"net/http"
+	"regexp"
 	"strings"
 	"testing"
 
@@ -151,6 +152,23 @@ func TestOnlyItsTenantCanNameAThreadFileOrBatch(t *testing.T) {
 	r.want(r.post("b", "/v1beta/models/m:generateContent", `{"fileUri": "files/obj2?/files/`+r.tagged("b", "obj1")+`"}`), http.StatusNotFound, "was not found")
 	r.want(r.post("b", "/v1beta/models/m:batchGenerateContent", `{'batch': {}}`), http.StatusBadRequest, "JSON")
 	r.want(r.post("b", "/upload/v1beta/files?upload_id=1", `{"file_id": "x"}`, "X-Goog-Upload-Command: upload, finalize"), http.StatusOK, `\"x\"`)
+}
+
+func TestAnUploadToGeminiGetsANameThatShowsItsTenant(t *testing.T) {
+	t.Parallel()
+	r := newRig(t, "", describesRequest).start("provider: gemini\nrefuse_uncounted: false")
+	start := r.post("a", "/upload/v1/files", `{"file": {"displayName": "report"}}`, "X-Goog-Upload-Command: start")
+	r.want(start, http.StatusOK, "report")
+	name := regexp.MustCompile(`files/([a-z0-9]{26})([0-9a-f]{12})\b`).FindStringSubmatch(start.body)
+	if name == nil {
+		t.Fatalf("the file has no name: %s", start.body)
+	}
+	tag, _ := base64.RawURLEncoding.DecodeString(r.tagged("a", name[1])[27:])
+	if want := fmt.Sprintf("%x", tag); name[2] != want { // clients store these names too
+		t.Errorf("the name ends in %s, want %s", name[2], want)
+	}
+	r.want(r.do("GET", "/v1/"+name[0], "", "X-Tenant: a"), http.StatusOK, name[0])
+	r.want(r.do("GET", "/v1/"+name[0], "", "X-Tenant: b"), http.StatusNotFound, "was not found")
 }
 
 func TestAResponseHasTagsOnlyOnTheTenantsObjects(t *testing.T) {

@@ -59,6 +59,16 @@ func (req *Request) UntagIDs(p OwnedPath, query string, untag Untag) error {
 	return err
 }
 
+// NameFile sets the ID of the file that the request starts to upload to Gemini.
+func (req *Request) NameFile(id string) {
+	fields, _ := req.parse()
+	file := fields.object("file")
+	file["name"], _ = json.Marshal("files/" + id)
+	fields["file"], _ = json.Marshal(file)
+	req.Body, _ = json.Marshal(fields)
+	req.fields, req.ContentType = nil, "application/json"
+}
+
 // formField returns the field for a name in a form or a query, such as input_reference[file_id].
 func formField(name string) string {
 	return foldField("." + strings.Join(strings.FieldsFunc(name, func(r rune) bool { return r == '[' || r == ']' }), "."))
@@ -98,6 +108,7 @@ func (p OwnedPath) untagJSON(text []byte, envelope string, untag Untag) ([]byte,
 				return nil, fmt.Errorf("%.64q must be a string", key)
 			}
 			open = append(open, field)
+		case !p.inRequest(field, "files/any"): // no value would be an ID here, so a long text is not copied
 		case kind == '"' && token.String() != "" && p.inRequest(field, token.String()):
 			name, err := untagName(key, token.String(), untag)
 			value, _ := json.Marshal(name)
