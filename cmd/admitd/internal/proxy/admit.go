@@ -41,6 +41,7 @@ func (x *exchange) admit(ctx context.Context, first bool, use func(context.Conte
 		return refused
 	}
 	x.turn.awaitLines(ctx, first)
+	x.turn.awaitWarmUp(ctx)
 	if x.pricedOut != nil {
 		// The call reserves a place (one of the free target's max_calls) before it asks for a permit. Let one call
 		// per tenant and category do so at a time, or a tenant that gets no permits could keep every place idle.

@@ -121,6 +121,7 @@ type poolWatcher struct {
 	timeout time.Duration
 	log     *slog.Logger
 	lines   lines
+	unseen  unseenInputs
 	// queued counts the personal calls (see call.personal) that are queued in the cluster, against
 	// limits.waiting_per_tenant.
 	queued *fairlimit.Limit

@@ -183,30 +183,24 @@ func TestACallWithoutALimitReservesItsModelsLimit(t *testing.T) {
 }
 
 // The model costs 1 for input, and reads up to 200,000 tokens.
-func TestACallThatNamesStoredInputReservesItsModelsLimit(t *testing.T) {
-	for fields, stored := range map[string]bool{
-		`"previous_response_id": "resp_1"`:                                            true,
-		`"conversation": {"id": "conv_1"}`:                                            true,
-		`"previous_interaction_id": "v1_a"`:                                           true,
-		`"cachedContent": "cachedContents/a"`:                                         true,
-		`"prompt": {"id": "pmpt_1"}`:                                                  true,
-		`"input": [{"type": "item_reference", "id": "msg_1"}]`:                        true,
-		`"input": [{"type": "input_file", "file_id" : "file-1"}]`:                     true,
-		`"contents": [{"fileData": {"fileUri": "https://a/b"}}]`:                      true,
-		`"input": [{"id": "msg_1"}]`:                                                  true,
-		`"input": [{"type": null, "id": "msg_1"}]`:                                    true,
-		`"input": [{"type": "input_file", "file_data": "QUJD"}]`:                      true,
-		`"messages": [{"type": "document", "source": {"type": "url"}}]`:               true,
-		`"contents": [{"inlineData": {"mimeType": "application/pdf"}}]`:               true,
-		`"input": [{"id": "msg_1", "content": "a"}, {"content": "a", "id": "msg_2"}]`: false,
-		`"previous_response_id": null, "conversation": ""`:                            false,
-		`"input": "say \"file_id\": \"a\""`:                                           false,
-		`"tools": [{"file_id": {}, "required": ["file_id", "a"]}]`:                    false,
+func TestABudgetReservesUnseenInput(t *testing.T) {
+	const shown, output = 125, 10
+	call := callTo(t, "/v1/responses", `{"model": "m", "max_output_tokens": 1, "input": "`+strings.Repeat("four", 99)+`"}`)
+	for _, c := range []struct {
+		unseen                  provider.Unseen
+		reported, want, lowered int64
+	}{
+		{provider.Unseen{}, 90, shown, 90},
+		{provider.Unseen{LimitDivisor: 1}, shown, 200_000, 200_000},
+		{provider.Unseen{LimitDivisor: 4, Tokens: 8000}, shown, 50_000, 50_000},
+		{provider.Unseen{Tokens: 8000}, 90, shown + 10_000, 90 + 10_000},
+		{provider.Unseen{Tokens: 8000}, 7000, shown + 10_000, shown + 10_000},
+		{provider.Unseen{LimitDivisor: 1, Tokens: 400_000}, shown, shown + 500_000, shown + 500_000}, // a tool loop reads its prompt many times
 	} {
-		call := callTo(t, "/v1/responses", `{"model": "m", "max_output_tokens": 1, `+fields+"}")
-		got := billFor(t, call, `, "max_input_tokens": 200000`, Target{}).Reservation(0)[llm.MeterMoney]
-		if (got == 200_010) != stored || (got < 100) == stored {
-			t.Errorf("%s reserves %d", fields, got)
+		bill := billFor(t, call, `, "max_input_tokens": 200000`, Target{}).Assuming(c.unseen)
+		got, lowered := bill.Reservation(0)[llm.MeterMoney], bill.Lowered(0, provider.Usage{provider.Input: c.reported})[llm.MeterMoney]
+		if got != c.want+output || lowered != c.lowered+output {
+			t.Errorf("%+v: reserves %d, and then %d", c, got, lowered)
 		}
 	}
 }

@@ -64,19 +64,28 @@ type Call struct {
 	// of the Unit in output. A maxTokens of 0 means no limit.
 	mostInput, prompts, maxTokens int64
 	input, output                 Unit
-	// unsized means that the body does not show the size of the input, which includes an earlier response or a document.
-	unsized bool
 }
 
 // Limits are the most tokens that a model reads and writes in one call.
 type Limits struct{ Input, Output int64 }
 
-// Most returns the highest usage to assume: the estimated input plus InputMargin, and the maximum output, in the most
-// expensive units that the request asks for. The model's limits stand in for what the request does not show.
-func (c *Call) Most(model Limits) (most Usage) {
-	most[c.input] = c.mostInput
-	if c.unsized {
-		most[c.input] = max(c.mostInput, model.Input)
+// Unseen is the input to assume beyond what a request shows. The zero value assumes none.
+type Unseen struct {
+	// Tokens are added to the estimate, with InputMargin.
+	Tokens int64
+	// LimitDivisor, unless 0, raises the input to at least the model's limit divided by it.
+	LimitDivisor int64
+}
+
+// UnseenIn returns the input in a usage that exceeds the estimate plus InputMargin.
+func (c *Call) UnseenIn(u Usage) int64 { return max(u.AllInput()-c.mostInput, 0) }
+
+// Most returns the highest usage to assume: the estimated and the unseen input plus InputMargin, and the maximum output,
+// in the most expensive units that the request asks for.
+func (c *Call) Most(model Limits, unseen Unseen) (most Usage) {
+	most[c.input] = c.mostInput + unseen.Tokens + unseen.Tokens*InputMargin/100
+	if unseen.LimitDivisor > 0 {
+		most[c.input] = max(most[c.input], model.Input/unseen.LimitDivisor)
 	}
 	most[c.output] += min(cmp.Or(c.maxTokens, model.Output)*c.Choices, maxCount) * c.prompts
 	return most
@@ -176,8 +185,7 @@ func (c *Call) estimate(req *Request, r request) {
 	c.Guesses = []string{llm.MeterOutput}
 	c.Estimate[Input] = r.tokens(known.prompt...)
 	c.mostInput = c.Estimate[Input] + c.Estimate[Input]*InputMargin/100
-	signs := scanInput(req.Body)
-	c.input, c.unsized = signs.unit, signs.unsized || (signs.bareID && c.Endpoint == "responses") || r.continuesStored()
+	c.input = inputUnit(req.Body)
 
 	limit, output := r.count(known.maxTokens...), Output
 	if bytes.Contains(r["modalities"], []byte(`"audio"`)) {
