@@ -32,7 +32,7 @@ const auditRoute = `- path: /%[1]s
   pool: openai
   keys: [{name: call, header: X-Call}]
   targets: [{url: "%[2]s", provider_key_file: "%[3]s/1.key"}, {url: "%[2]s", provider_key_file: "%[3]s/2.key"}]
-  call_prices: {"*": 0}
+  call_prices: {batches: 0}
   prices:
     claude-sonnet-4-5-20250929: {input: 3, cache_read: 0.3, cache_write: 3.75, output: 15}
     gpt-5.4: {input: 2.5, cache_read: 0.25, cache_write: 2.5, output: 15, tiers: {priority: 2}}

@@ -165,6 +165,9 @@ var exactCall = regexp.MustCompile(`^[A-Z]+ /[^ *?]*$`)
 
 func checkCallPrices(wrong *problems, at string, r proxy.Route) {
 	for _, name := range slices.Sorted(maps.Keys(r.CallPrices)) {
+		if strings.Trim(name, "*") == "" {
+			wrong.add(at+"call_prices", `%.140q would give images and audio its price too; write "batches: 0" for batches, and name other calls by model or path, as in "/v1/files*: 0"`, name)
+		}
 		if strings.Contains(name, " ") && !exactCall.MatchString(name) {
 			wrong.add(at+"call_prices", "%.140q never matches; after a method in upper case, give one exact path, as in GET /v1/files", name)
 		}

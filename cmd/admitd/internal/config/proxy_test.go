@@ -177,6 +177,7 @@ func TestInvalidProxyFiles(t *testing.T) {
 		oneRoute + "categories: [{paths: /x, category: c}]":                                      "unknown key paths",
 		oneRoute + "keys: [{name: user}]":                                                        "keys[0]: needs a header",
 		oneRoute + "keys: [{header: X-User}]":                                                    `keys[0].name: is ""`,
+		oneRoute + "call_prices: {'*': 0}":                                                       `write "batches: 0" for batches`,
 		oneRoute + "call_prices: {/x: $1}":                                                       `line 4: "/x" is "$1", must be a number`,
 		oneRoute + "prices: {m: {tiers: {flex: }}}":                                              `"flex" is "", must be a number`,
 		oneRoute + "provider: openai\nprices: {m: {input: 1, output: 1, max_output_tokens: -1}}": `max_output_tokens of "m" is -1`,

@@ -15,7 +15,7 @@ import (
 // stores.
 
 const (
-	// maxBackgroundTime is how long a background call is polled, unless target_timeout is longer.
+	// maxBackgroundTime is how long a background call is polled beyond its completion window, unless target_timeout is longer.
 	maxBackgroundTime = time.Hour
 	// The pause between two polls doubles from firstPoll to slowestPoll.
 	firstPoll   = 250 * time.Millisecond
@@ -36,7 +36,7 @@ func (x *exchange) report(a *attempt) (_ provider.Report, billed bool) {
 	switch result, lost := x.awaitResult(a, id); {
 	case result != nil:
 		return result.Report(false, 0)
-	case lost: // charge the maximum, or callers could avoid budgets by deleting the result
+	case lost && x.api.Window == 0: // charge the maximum, or callers could avoid budgets by deleting the result
 		return a.body.usage.Report(true, x.plan.bill.Most(a.to.index).AllOutput())
 	}
 	return a.body.usage.Report(true, a.unseenOutput(x.plan.bill))

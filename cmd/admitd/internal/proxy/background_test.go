@@ -52,3 +52,21 @@ func TestABackgroundCallWhosePollsAreRefusedEnds(t *testing.T) {
 		t.Errorf("after %d requests, the ledger has %v", r.calls.Load(), row)
 	}
 }
+
+func TestACompletionWindowNeedsAPriceAndIsChargedNoGuessedOutput(t *testing.T) {
+	t.Parallel()
+	r := newRig(t, "usage: {}, "+oneDollar, func(w http.ResponseWriter, req *http.Request) {
+		if req.Method == http.MethodGet {
+			w.WriteHeader(http.StatusNotFound)
+		}
+		io.WriteString(w, `{"id": "r1", "status": "queued"}`)
+	}).start("provider: openai\nprices: {big: {input: 4, output: 10, cache_read: 4, tiers: {8h: 0.5}}}")
+	within := func(window string) string {
+		return `{"model": "big", "background": true, "background_options": {"completion_window": "` + window + `"}}`
+	}
+	r.want(r.post("a", "/v1/responses", within("2h")), http.StatusBadRequest, "lacks the service tier")
+	r.want(r.post("a", "/v1/responses", within("8h")), http.StatusOK, "queued")
+	if row := r.ledger(); row.GetMeters()["output"] != 0 || row.GetEstimatedMeters()["money"] != 2 {
+		t.Errorf("the ledger has %v", row)
+	}
+}

@@ -2,6 +2,7 @@ package proxy_test
 
 import (
 	"fmt"
+	"io"
 	"net/http"
 	"strings"
 	"sync"
@@ -185,12 +186,19 @@ func TestACallWithoutMaxTokensReservesItsModelsLimit(t *testing.T) {
 	}
 }
 
-func TestACatchAllCallPriceComesLast(t *testing.T) {
+func TestOpeningBatchesOpensNoMedia(t *testing.T) {
 	t.Parallel()
-	r := newRig(t, oneDollar, ok).start("provider: openai\ncall_prices: {'*': 0.000001, /v1/audio/*: 0.01}")
-	r.want(r.post("a", "/v1/audio/speech", `{"model": "voice"}`), http.StatusOK, "")
-	r.want(r.post("a", "/v1/files", ""), http.StatusOK, "")
-	r.wantUsed("a", "", map[string]int64{"dollars": 10001})
+	r := newRig(t, "usage: {meters: [unpriced]}, "+oneDollar, reply(200, "application/json", "{}")).start("provider: openai\ncall_prices: {batches: 0}" + prices)
+	for _, path := range []string{"/v1/images/generations", "/v1/audio/speech", "/deployments/batches/images/generations", "/v1/files"} {
+		r.want(r.post("a", path, `{"model": "batches"}`), http.StatusBadRequest, "call_prices")
+	}
+	r.want(r.post("a", "/v1/batches", "{}"), http.StatusOK, "")
+	r.want(r.post("a", "/v1beta/models/big:batchGenerateContent", "{}"), http.StatusOK, "")
+	r.want(r.post("a", "/v1/messages/batches", `{"requests": [{"params": {"model": "big", "max_tokens": 100}}]}`), http.StatusOK, "")
+	r.wantUsed("a", "", map[string]int64{"dollars": 1003})
+	if row := r.ledger(); row.GetMeters()["unpriced"] != 2 {
+		t.Errorf("the ledger has %v", row)
+	}
 }
 
 func TestUrgentCallsPassThoseThatMustRunAlone(t *testing.T) {
@@ -206,5 +214,21 @@ func TestUrgentCallsPassThoseThatMustRunAlone(t *testing.T) {
 	close(gate)
 	if callers.Wait(); <-order != "bulk" || <-order != "urgent" {
 		t.Error("the urgent call did not go next")
+	}
+}
+
+func TestDefaultMaxTokensChoosesItsFieldByTheModel(t *testing.T) {
+	t.Parallel()
+	r := newRig(t, "", func(w http.ResponseWriter, req *http.Request) {
+		body, _ := io.ReadAll(req.Body)
+		w.Write(body)
+	}).start("provider: openai\ndefault_max_tokens: 7")
+	for field, models := range map[string][]string{
+		"max_completion_tokens": {"gpt-5.4", "o3", "o4-mini", "openai/gpt-5", "ft:gpt-4o:acme::1"},
+		"max_tokens":            {"gpt-oss-120b", "llama3", "olmo2", "marco-o1"},
+	} {
+		for _, model := range models {
+			r.want(r.post("a", completions, `{"messages": [], "model": "`+model+`"}`), http.StatusOK, `"`+field+`":7`)
+		}
 	}
 }

@@ -25,9 +25,9 @@ func TestASharedRouteForwardsOnlyWhatIsOpened(t *testing.T) {
 			open:   []string{"POST /v1/images/edits" + image},
 			closed: append(wholeAccount, "POST /v1/chat/completions/c1"+image, "POST /v1/fine_tuning/jobs"+image),
 		},
-		"call_prices: {'*': 0}":                  {open: []string{"POST /v1/files", "GET /v1/vector_stores/vs_1/files", "POST /new"}, closed: append(wholeAccount, "GET /new")},
-		"refuse_uncounted: false":                {open: []string{"POST /v1/files", "POST /new"}, closed: append(wholeAccount, "GET /new")},
-		"call_prices: {/new: 0, /v1/agents*: 0}": {open: []string{"GET /new", "GET /v1/agents/agent_1"}, closed: wholeAccount},
+		"call_prices: {batches: 0}":                                            {open: []string{"POST /v1/batches", "POST /v1/messages/batches"}, closed: append(wholeAccount, "POST /v1/files", "POST /new")},
+		"refuse_uncounted: false":                                              {open: []string{"POST /v1/files", "POST /new"}, closed: append(wholeAccount, "GET /new")},
+		"call_prices: {/new: 0, /v1/agents*: 0}":                               {open: []string{"GET /new", "GET /v1/agents/agent_1"}, closed: wholeAccount},
 		"models: [m]\nallow_paths: [/v1/files*]\ncall_prices: {/v1/files*: 0}": {open: []string{"POST /v1/files"}, closed: []string{"GET /v1/files"}},
 		"call_prices: {GET /v1/files: 0, DELETE /api/delete: 0}": {
 			open:   []string{"GET /v1/files?limit=1", "DELETE /api/delete"},
@@ -81,7 +81,12 @@ func TestABudgetRefusesWhatItCannotCount(t *testing.T) {
 
 func TestABudgetInMoneyNeedsTheRoutesProvider(t *testing.T) {
 	t.Parallel()
-	r := newRig(t, oneDollar, ok).start("")
+	r := newRig(t, "", ok).start("")
+	r.file("policy.yaml", "pools: [{name: p, "+oneDollar+"}]")
+	if err := r.node.ApplyPolicyFile(t.Context()); err != nil {
+		t.Fatal(err)
+	}
+	r.eventually("the proxy logs the new budget", func() bool { return strings.Contains(r.log.String(), "cannot count") })
 	r.want(r.post("a", completions, "{}"), http.StatusBadRequest, "provider")
 }
 
@@ -102,14 +107,10 @@ func TestABudgetInMoneyNeedsTheCacheRates(t *testing.T) {
 func TestAPersonalBudgetNeedsItsKey(t *testing.T) {
 	t.Parallel()
 	const pool = "buckets: [{name: own, scope: KEY, key: user, capacity: 9000, window: DAY}]"
-	for keys, want := range map[string]string{"keys: [{name: user, header: X-User}]": "X-User must name the user", "": "add it to the route's keys"} {
-		r := newRig(t, pool, generating(1)).start("provider: openai\n" + keys)
-		r.want(r.post("a", completions, `{"max_tokens": 1}`), http.StatusBadRequest, want)
-		r.want(r.do(http.MethodGet, "/v1/models", "", "X-Tenant: a"), http.StatusOK, "")
-		if keys != "" {
-			r.want(r.post("a", completions, `{"max_tokens": 1}`, "X-User: ann"), http.StatusOK, "")
-		}
-	}
+	r := newRig(t, pool, generating(1)).start("provider: openai\nkeys: [{name: user, header: X-User}]")
+	r.want(r.post("a", completions, `{"max_tokens": 1}`), http.StatusBadRequest, "X-User must name the user")
+	r.want(r.do(http.MethodGet, "/v1/models", "", "X-Tenant: a"), http.StatusOK, "")
+	r.want(r.post("a", completions, `{"max_tokens": 1}`, "X-User: ann"), http.StatusOK, "")
 }
 
 // Each call that has no lower limit writes 30,000 tokens, for 0.30.

@@ -64,7 +64,7 @@ func (a *attempt) linger(running, cutOff context.Context, free bool) {
 	}
 	switch mode := a.to.OnDisconnect; {
 	case c.api.Background: // a background call is meant to outlive its caller
-		wait(max(maxBackgroundTime, c.route.TargetTimeout), nil)
+		wait(max(c.api.Window+maxBackgroundTime, c.route.TargetTimeout), nil)
 	case mode == DisconnectCancel, mode == DisconnectAuto && (a.to.SelfHosted || (free && a.to.url.Scheme == "http")): // with auto, the usage is not needed if nobody bills the call
 	case mode == DisconnectAuto && c.api.Stops():
 		wait(min(time.Duration(c.api.Estimate.AllInput())*gracePerToken, c.route.TargetTimeout), a.inputKnown)
@@ -75,13 +75,14 @@ func (a *attempt) linger(running, cutOff context.Context, free bool) {
 
 // unseenOutput estimates the output of a call that was cut off, which may have been reasoning without sending anything.
 // It assumes one token per token_time, up to the call's maximum. A call that the provider finishes anyway gets at least
-// its original estimate. The result is 0 unless the call is provider.Counted.
+// its original estimate. The result is 0 unless the call is provider.Counted. It is also 0 for a call with a completion
+// window, which may not have started.
 func (a *attempt) unseenOutput(bill *billing.Bill) int64 {
 	return a.call.outputAfter(time.Since(a.sentAt), bill, a.to.index)
 }
 
 func (c *call) outputAfter(elapsed time.Duration, bill *billing.Bill, target int) (tokens int64) {
-	if c.api.Kind != provider.Counted {
+	if c.api.Kind != provider.Counted || c.api.Window > 0 {
 		return 0
 	}
 	if c.route.TokenTime > 0 {

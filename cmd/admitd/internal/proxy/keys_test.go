@@ -1,9 +1,13 @@
 package proxy_test
 
 import (
+	"context"
+	"log/slog"
 	"net/http"
 	"strings"
 	"testing"
+
+	"github.com/admitd/admit/cmd/admitd/internal/proxy"
 )
 
 const perUser = "buckets: [{name: per-user, scope: KEY, key: user, capacity: 1, refill: 1, period: 1h, charge: PERMIT}]"
@@ -23,10 +27,29 @@ func TestEachUserHasALimit(t *testing.T) {
 	}
 }
 
+func TestALimitThatCannotCountDoesNotStart(t *testing.T) {
+	t.Parallel()
+	const tokens = "categories: {llm: default}, buckets: [{name: tpm, scope: POOL, capacity: 9, refill: 9, period: 1m, meter: total"
+	for _, c := range []struct{ pool, settings, want string }{
+		{perUser, "", `keys: the bucket "per-user" counts by the key "user"`},
+		{perUser, "provider: openai", `keys: the bucket "per-user"`},
+		{tokens + "}]", "", `provider: the bucket "tpm" counts total`},
+		{tokens + "}]", "provider: openai", ""},
+		{tokens + ", categories: [llm]}]", "", ""},
+	} {
+		r := newRig(t, c.pool, ok)
+		ctx, stop := context.WithCancel(t.Context())
+		err := proxy.Run(ctx, r.config("pool: p\ntenant: a\ntarget: "+r.target.URL+"\n"+c.settings), slog.New(slog.DiscardHandler), func(*proxy.Proxy) { stop() })
+		stop()
+		if (err == nil) != (c.want == "") || (err != nil && !strings.Contains(err.Error(), c.want)) {
+			t.Errorf("%+v: got %v", c, err)
+		}
+	}
+}
+
 func TestAStartNamesTheBucketsThatCannotWork(t *testing.T) {
 	t.Parallel()
 	for _, c := range []struct{ pool, settings, want string }{
-		{perUser, "", "bucket=per-user key=user"},
 		{"usage: {by: [user]}, " + perUser, "provider: openai", "callers can avoid this KEY bucket"},
 		{bucketOfBig, "", "select one of its categories"},
 	} {

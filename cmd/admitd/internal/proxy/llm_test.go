@@ -214,10 +214,8 @@ func TestAStalledStreamEndsAndCostsWhatItReported(t *testing.T) {
 
 func TestAStartWarnsOfAPolicyThatDoesNotFit(t *testing.T) {
 	t.Parallel()
-	r := newRig(t, llmPool, ok)
-	for settings, want := range map[string]string{"": "set provider to", "provider: openai": "add prices"} {
-		if r.start(settings).stop(); strings.Count(r.log.String(), want) != 1 {
-			t.Errorf("with %q the log lacks %q:\n%s", settings, want, &r.log)
-		}
+	r := newRig(t, llmPool, ok).start("provider: openai")
+	if strings.Count(r.log.String(), "add prices") != 1 {
+		t.Errorf("the log lacks a warning:\n%s", &r.log)
 	}
 }

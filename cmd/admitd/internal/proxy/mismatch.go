@@ -2,6 +2,7 @@ package proxy
 
 import (
 	"cmp"
+	"fmt"
 	"slices"
 
 	"github.com/admitd/admit/cmd/admitd/internal/proxy/billing"
@@ -9,17 +10,40 @@ import (
 	admitv1 "github.com/admitd/admit/proto/admit/v1"
 )
 
+// checkCountable returns an error for a bucket that the routes' calls reach, and that would never count them.
+func (p *pool) checkCountable(routes []*route) error {
+	for _, b := range p.buckets {
+		reaching := routesTo(b, routes)
+		countsTokens := billing.MeterOf(b) != billing.NoMeter && b.GetCharge() != admitv1.Bucket_PERMIT
+		if i := slices.IndexFunc(reaching, (*route).generic); i >= 0 && countsTokens {
+			return fmt.Errorf("provider: the bucket %q counts %s, which the route %s cannot read; set provider to openai, anthropic or gemini, or give the bucket categories that the route does not use",
+				b.GetName(), b.GetMeter(), reaching[i].name)
+		}
+		sendsKey := func(r *route) bool { return r.fills(b.GetKey()) || (!r.generic() && p.records(b.GetKey())) }
+		if b.GetKey() != "" && len(reaching) > 0 && !slices.ContainsFunc(reaching, sendsKey) {
+			return fmt.Errorf("keys: the bucket %q counts by the key %q, which the route %s never sends; add it to the route's keys", b.GetName(), b.GetKey(), reaching[0].name)
+		}
+	}
+	return nil
+}
+
+// routesTo returns the routes whose calls may meet a bucket.
+func routesTo(b *admitv1.Bucket, routes []*route) []*route {
+	return slices.DeleteFunc(slices.Clone(routes), func(r *route) bool { return !r.selectsCategoryOf(b) })
+}
+
 // warnOfMismatch logs a warning for each part of a pool's policy that does not fit its routes' configuration.
 func (w *poolWatcher) warnOfMismatch() {
 	p, routes := cmp.Or(w.last.Load(), unknownPool), *w.routes.Load()
 	if len(routes) == 0 { // routes are set after the policy's first read
 		return
 	}
+	if err := p.checkCountable(routes); err != nil {
+		w.log.Error("the pool's new policy has a limit that the proxy cannot count, so it will not start again", "pool", w.name, "error", err)
+	}
 	for _, r := range routes {
 		switch prices := &r.terms.Prices; {
-		case r.generic() && slices.ContainsFunc(billing.Quantities, p.counts):
-			r.log.Warn("the pool counts tokens, but every call costs 1; set provider to openai, anthropic or gemini")
-		case p.counts(llm.MeterMoney) && len(prices.Tokens)+len(prices.File) == 0:
+		case !r.generic() && p.counts(llm.MeterMoney) && len(prices.Tokens)+len(prices.File) == 0:
 			r.log.Warn("the pool has a budget in money, so calls are refused with NO_PRICE; add prices or prices_file")
 		case len(prices.Tokens)+len(prices.File) > 0:
 			r.warnOfUnpricedTargets(prices)
@@ -34,15 +58,12 @@ func (w *poolWatcher) warnOfMismatch() {
 	}
 	for _, b := range p.buckets {
 		log := w.log.With("pool", w.name, "bucket", b.GetName())
-		reaching := slices.DeleteFunc(slices.Clone(routes), func(r *route) bool { return !r.selectsCategoryOf(b) })
+		reaching := routesTo(b, routes)
 		if b.GetKey() == "user" && p.records("user") && slices.ContainsFunc(reaching, func(r *route) bool { return !r.generic() && !r.fills("user") }) {
 			log.Warn("callers can avoid this KEY bucket, because only the request's body names its user; add the key to the route's keys, with caller: true or required: true", "key", "user")
 		}
-		switch {
-		case len(reaching) == 0:
+		if len(reaching) == 0 {
 			log.Warn("no request reaches this bucket; select one of its categories with categories or category_header")
-		case b.GetKey() != "" && !slices.ContainsFunc(reaching, func(r *route) bool { return r.fills(b.GetKey()) || (!r.generic() && p.records(b.GetKey())) }):
-			log.Warn("no request reaches this KEY bucket; add its key to the route's keys", "key", b.GetKey())
 		}
 	}
 }

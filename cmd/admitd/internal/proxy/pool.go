@@ -146,6 +146,15 @@ func newPoolWatcher(c *client.Client, name string, timeout time.Duration, log *s
 	return w
 }
 
+// checkRoutes returns an error if the policy has a limit that the routes cannot count.
+func (w *poolWatcher) checkRoutes(ctx context.Context, routes []*route) error {
+	if p := w.last.Load(); p == nil || p.checkCountable(routes) == nil {
+		return nil
+	}
+	w.refresh(ctx) // the policy may have changed together with the routes
+	return w.last.Load().checkCountable(routes)
+}
+
 // setRoutes stores the pool's routes, and warns of any that do not fit the policy. With reread it first reloads the
 // policy, which may have changed together with them.
 func (w *poolWatcher) setRoutes(ctx context.Context, routes []*route, reread bool) {

@@ -117,8 +117,12 @@ func (p *Proxy) install(ctx context.Context, routes []Route, secrets *credential
 	}
 	next.groups = groupRoutes(next.routes)
 	for name, w := range next.pools {
-		ofPool := slices.DeleteFunc(slices.Clone(next.routes), func(r *route) bool { return r.Pool != name })
-		w.setRoutes(ctx, ofPool, p.cfg.Embedded && added[name] == nil)
+		if err := w.checkRoutes(ctx, next.routesOf(name)); err != nil {
+			return err
+		}
+	}
+	for name, w := range next.pools {
+		w.setRoutes(ctx, next.routesOf(name), p.cfg.Embedded && added[name] == nil)
 	}
 	for _, w := range added {
 		watching, stop := context.WithCancel(p.handler.draining)
@@ -129,6 +133,10 @@ func (p *Proxy) install(ctx context.Context, routes []Route, secrets *credential
 	p.handler.routing.Store(next)
 	old.retire(next)
 	return nil
+}
+
+func (r *routing) routesOf(pool string) []*route {
+	return slices.DeleteFunc(slices.Clone(r.routes), func(r *route) bool { return r.Pool != pool })
 }
 
 // replacedBy returns the existing route that next replaces, or nil. It also matches by path and models, because a

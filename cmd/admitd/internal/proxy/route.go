@@ -69,9 +69,7 @@ func (r *route) limitOutput(req *provider.Request) {
 	if r.DefaultMaxTokens == 0 || r.generic() {
 		return
 	}
-	toOpenAI := slices.ContainsFunc(r.upstreams, func(u *upstream) bool {
-		return wildcard.MatchAny([]string{"*api.openai.com", "*.azure.com"}, u.url.Hostname())
-	})
+	toOpenAI := slices.ContainsFunc(r.upstreams, func(u *upstream) bool { return provider.IsOpenAIModel(cmp.Or(u.Model, req.Model())) })
 	req.LimitOutput(func(model string) int64 { return r.terms.OutputLimit(model, int64(r.DefaultMaxTokens)) }, toOpenAI)
 }
 

@@ -35,8 +35,7 @@ func (t *Terms) StaysUncounted(call *provider.Call, prefix, path string) bool {
 	if !call.IsInvoke() || t.Prices.Own(t.Targets[0].Prefix, call.Model()) != nil {
 		return false
 	}
-	_, pattern := t.Prices.ofCall(pathNames(prefix, path)...)
-	return pattern != ""
+	return t.Prices.callPattern(pathNames(prefix, path)...) != ""
 }
 
 // OutputLimit returns limit, or less if a target's model is known to write less. A provider rejects a higher one.

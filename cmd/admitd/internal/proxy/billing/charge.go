@@ -25,15 +25,12 @@ type Charge struct {
 func (b *Bill) Charge(target int, r provider.Report) (c Charge) {
 	c.Money, c.Guess = b.Money(target, r)
 	q := b.at[target]
-	priced := q.perCall > 0 || (q.callPattern != "" && q.callPattern != anyName) || b.call.Reach == provider.OwnObject
+	priced := q.perCall > 0 || (q.callPattern != "" && q.callPattern != batchEntry) || b.call.Reach == provider.OwnObject
 	if b.call.Generates() && !r.NoWork && !priced {
 		c.Unpriced = c.Money == 0 && c.Guess == noPrice
 		if b.call.Kind == provider.Uncounted && !r.Reported && c.Money == 0 && (b.hasPrices() || len(b.meters.Budgets) > 0) {
 			estimate, known := b.unreported(target)
-			if q.callPattern == anyName { // "*" is priced at 0: charge nothing, but count it as unpriced
-				estimate, known = 0, false
-			}
-			c = Charge{Money: estimate, Guess: "the call reported no usage, and call_prices lacks it", Unpriced: !known}
+			c = Charge{Money: estimate, Guess: "the call reported no usage, and call_prices has no price for it", Unpriced: !known}
 		}
 	}
 	c.Estimated = r.Estimated || c.Guess != ""
@@ -68,13 +65,10 @@ func (b *Bill) unreported(target int) (price int64, known bool) {
 // It uses the model that the response names, except that each usage in r.Steps is priced by its own model.
 func (b *Bill) Money(target int, r provider.Report) (price int64, guess string) {
 	prices, t, q := &b.terms.Prices, b.terms.Targets[target], b.at[target]
-	if q.perCall > 0 && q.callPattern == anyName {
-		guess = `the call has only the price "*"`
-	}
 	of := func(price Price, u provider.Usage) float64 {
 		u, searches := b.takeSearches(price, u)
 		if u != (provider.Usage{}) && b.hasPrices() {
-			used := use{Report: r, endpoint: b.call.Endpoint, background: b.call.Background, unbilled: b.call.UnbilledFields}
+			used := use{Report: r, endpoint: b.call.Endpoint, unbilled: b.call.UnbilledFields}
 			used.Usage, used.Tier = u, b.tierIn(price, r.Tier)
 			guess = cmp.Or(guess, price.whyGuess(used))
 		}

@@ -63,6 +63,7 @@ func TestAChargeIsExactOrMarked(t *testing.T) {
 		imageIn  = `, "input_cost_per_image_token": 5e-6`
 		imageOut = `, "output_cost_per_image_token": 1e-4`
 		discount = `, "background_completion_window_discount_multiplier_2h": 0.7`
+		window   = `, "background": true, "background_options": {"completion_window": "2h"}`
 		hasImage = `, "input_tokens_details": {"image_tokens": 5}`
 	)
 	for name, c := range map[string]struct {
@@ -83,6 +84,8 @@ func TestAChargeIsExactOrMarked(t *testing.T) {
 		"new inner field":        {price: `, "provider_specific_entry": {"night": 0.5}`, want: 200, guess: "night"},
 		"new description":        {price: `, "supports_x": true, "colors": ["red"], "levy": 0`, want: 200},
 		"off-peak":               {price: `, "off_peak_pricing": {"input_cost_per_token": 1e-7}`, want: 200, guess: "off_peak"},
+		"a future price":         {price: `, "scheduled_pricing": [{"effective_at": "2999-01-01T08:00:00Z"}]`, want: 200},
+		"a price that is due":    {price: `, "scheduled_pricing": [{"effective_at": "2999-01-01T08:00:00Z"}, {"effective_at": "2020-01-01T08:00:00Z"}]`, want: 200, guess: "scheduled"},
 		"default rate":           {usage: `, "cache_read_input_tokens": 50`, want: 250, guess: "cache_read"},
 		"listed tier":            {price: priorityRates, usage: priority, want: 400},
 		"unlisted tier":          {usage: priority, want: 200, guess: "tier priority"},
@@ -113,7 +116,8 @@ func TestAChargeIsExactOrMarked(t *testing.T) {
 		"a repeated field":       {price: fedRAMP + `, "openai_provider_config": {"fedramp_uplift_multiplier": 1.1, "supports_x": true}`, want: 200},
 		"a section's own field":  {price: `, "openai_provider_config": {"input_cost_per_token": 9e-6}`, want: 200, guess: "openai_provider_config.input"},
 		"an unused discount":     {price: discount, want: 200},
-		"a background discount":  {price: discount, request: `, "background": true`, want: 200, guess: "completion_window"},
+		"a background call":      {price: discount, request: `, "background": true, "background_options": {"completion_window": "soonest"}`, want: 200},
+		"a completion window":    {price: discount, request: window, usage: `, "service_tier": "default"`, want: 140},
 		"unbilled price field":   {price: `, "levy": 1, "toll": 1`, unbilled: "levy", want: 200, guess: "toll"},
 		"unbilled usage field":   {usage: `, "ms": 1, "gpus": 2`, unbilled: "usage.m*", want: 200, guess: "usage.gpus"},
 		"unbilled request":       {request: `, "web_search_options": {}`, unbilled: "web_search_options", want: 200},

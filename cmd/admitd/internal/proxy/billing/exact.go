@@ -43,9 +43,8 @@ func SurchargeAt(host string) string {
 // use is one model's usage in a call, with the endpoint that served it.
 type use struct {
 	provider.Report
-	endpoint   string
-	background bool
-	unbilled   []string
+	endpoint string
+	unbilled []string
 }
 
 // whyGuess returns "" if a model's price is exact for u, and otherwise the reason, for the operator.

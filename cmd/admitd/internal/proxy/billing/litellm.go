@@ -183,6 +183,7 @@ func (all fieldNames) price(fields map[string]any, ratesLeft *int) (Price, error
 		return nil, fmt.Errorf("the file has over %d combinations of a model, a prompt length and a tier; keep only those that you use", maxFileRates)
 	}
 	price := rates.bands(limits, fast)
+	price.addWindows(fields)
 	price[0].fromFile, price[0].unread = true, unread
 	price[0].Limits = provider.Limits{Input: tokenLimit(fields["max_input_tokens"]), Output: tokenLimit(fields["max_output_tokens"])}
 	inUS, err := number(fields, "provider_specific_entry", "us")
@@ -195,6 +196,20 @@ func (all fieldNames) price(fields map[string]any, ratesLeft *int) (Price, error
 		price[0].addRegion(name, factor)
 	}
 	return price, err
+}
+
+// windowDiscount begins the fields that multiply a model's token prices in a completion window, such as "8h".
+const windowDiscount = "background_completion_window_discount_multiplier_"
+
+// addWindows adds a tier for each completion window. A model without a usable multiplier lacks that tier.
+func (p Price) addWindows(fields map[string]any) {
+	for _, window := range []string{"2h", "8h"} {
+		if factor, _ := fields[windowDiscount+window].(float64); factor > 0 {
+			for _, band := range p {
+				band.Tiers[window] = band.Rates.Times(factor)
+			}
+		}
+	}
 }
 
 func (b *Band) addRegion(name string, factor float64) {

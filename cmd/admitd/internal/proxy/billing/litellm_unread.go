@@ -6,6 +6,7 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/admitd/admit/cmd/admitd/internal/proxy/provider"
 )
@@ -46,6 +47,7 @@ var otherFields = []struct {
 	// Read elsewhere.
 	{regexp.MustCompile(`^(tiered_pricing|range|provider_specific_entry\.(fast|us)|search_context_cost_per_query\.search_context_size_medium)$`), nil},
 	{regexp.MustCompile(`^(` + usSurcharge + `|` + euSurcharge + `|` + vertexSurcharge + `|` + fedRAMPSurcharge + `)$`), nil},
+	{regexp.MustCompile(`^` + windowDiscount), nil},
 	// Not prices.
 	{regexp.MustCompile(`^(max_\w+|token_count_\w+|metadata|rpm|tpm|output_vector_size|prompt_cache_min_tokens|provider_specific_entry\.realtime_ga_only)$`), nil},
 	// The price of the tokens in another currency.
@@ -54,7 +56,6 @@ var otherFields = []struct {
 	{regexp.MustCompile(`^(google_maps_grounding_cost_per_query|output_cost_per_video_token)$`), nil},
 
 	{regexp.MustCompile(`_decisions$`), func(u use) bool { return u.endpoint == "decisions" }},
-	{regexp.MustCompile(`^background_completion_window_`), func(u use) bool { return u.background }},
 	{regexp.MustCompile(`^(input_cost_per|cache_read_input)_image`), having(provider.HasImageInput)},
 	{regexp.MustCompile(`^input_cost_per_video`), having(provider.HasVideoInput)},
 	{regexp.MustCompile(`^cache_read_input_audio`), having(provider.HasCachedAudio)},
@@ -102,6 +103,19 @@ func repeatsRate(name string, fields map[string]any) bool {
 	return false
 }
 
+// firstChange returns when the first of a model's scheduled prices takes effect, or the zero time if it cannot tell.
+func firstChange(scheduled any) (first time.Time) {
+	changes, _ := scheduled.([]any)
+	for i, change := range changes {
+		fields, _ := change.(map[string]any)
+		text, _ := fields["effective_at"].(string)
+		if at, _ := time.Parse(time.RFC3339, text); i == 0 || at.Before(first) {
+			first = at
+		}
+	}
+	return first
+}
+
 // unread returns a model's fields that may change a bill but give no rate, sorted by name. prefix is the path of
 // fields within the model, or "" at the top level.
 func (all fieldNames) unread(prefix string, fields map[string]any) (found []unreadField) {
@@ -114,6 +128,9 @@ func (all fieldNames) unread(prefix string, fields map[string]any) (found []unre
 			own := maps.Clone(inner)
 			maps.DeleteFunc(own, func(field string, value any) bool { return reflect.DeepEqual(value, fields[field]) })
 			found = append(found, all.unread(name+".", own)...)
+		case prefix == "" && name == "scheduled_pricing" && mayBePrice(name, fields[name]):
+			from := firstChange(fields[name])
+			found = append(found, unreadField{name, func(use) bool { return !time.Now().Before(from) }})
 		case mayBePrice(name, fields[name]) && !repeatsRate(name, fields):
 			if applies := all.of(prefix + name).unreadIn; applies != nil {
 				found = append(found, unreadField{prefix + name, applies})

@@ -12,12 +12,15 @@ import (
 // anyName is the catch-all pattern, used only if no other matches.
 const anyName = "*"
 
+// batchEntry is the name in Prices.Calls that opens batches. It names no model and no path.
+const batchEntry = "batches"
+
 // Prices are a route's prices.
 type Prices struct {
 	// Tokens maps model patterns to prices. Except for "*", they take precedence over File, which maps exact
 	// model names.
 	Tokens, File map[string]Price
-	// Calls has the price of one provider.Uncounted call, by a pattern of its model or path.
+	// Calls has the price of one provider.Uncounted call, by a pattern of its model or path, or as batchEntry.
 	Calls map[string]float64
 }
 
@@ -116,16 +119,14 @@ func (p *Prices) catchAll() Price {
 	return p.Tokens[anyName].asStandIn(`the model has only the price "*"`)
 }
 
-// ofCall returns the price in Calls of the first name that matches a pattern other than "*", or else the price of
-// "*". Without either, pattern is "".
-func (p *Prices) ofCall(names ...string) (price float64, pattern string) {
+// callPattern returns the pattern in Calls for the first name that matches one, or "".
+func (p *Prices) callPattern(names ...string) string {
 	for _, name := range names {
-		pattern = bestPattern(p.Calls, name)
-		if pattern != "" && pattern != anyName {
-			break
+		if pattern := bestPattern(p.Calls, name); pattern != "" && pattern != batchEntry {
+			return pattern
 		}
 	}
-	return p.Calls[pattern], pattern
+	return ""
 }
 
 // pathNames returns the ways in which call prices can name a path. prefix is the route's path.

@@ -94,15 +94,20 @@ func (b *Bill) open(q *quote, prefix, path string) error {
 	if call.Reach == provider.RunsModel {
 		paths = append([]string{q.model, call.Model()}, paths...)
 	}
-	_, q.callPattern = prices.ofCall(paths...)
+	q.callPattern = prices.callPattern(paths...)
+	if _, listed := prices.Calls[batchEntry]; listed && call.IsBatch() {
+		q.callPattern = batchEntry
+	}
 	switch {
-	case call.Reach == provider.OwnObject && q.callPattern == anyName:
-		q.callPattern = ""
-	case call.Reach == provider.UnknownRead && b.terms.Shared && (q.callPattern == "" || q.callPattern == anyName):
+	case call.Reach == provider.UnknownRead && b.terms.Shared && q.callPattern == "":
 		return fmt.Errorf("the proxy cannot tell whose data %.200q has; to forward it, add that path to the route's call_prices", path)
 	case q.callPattern != "" || call.Reach == provider.OwnObject:
 	case b.terms.RefuseUncounted || (call.Generates() && b.meters.limitsSpending()):
-		return fmt.Errorf("the proxy cannot count calls to %.200q; to forward them, add that path to the route's call_prices", path)
+		entry := "that path"
+		if call.IsBatch() {
+			entry = `"batches: 0"`
+		}
+		return fmt.Errorf("the proxy cannot count calls to %.200q; to forward them, add %s to the route's call_prices", path, entry)
 	}
 	return nil
 }

@@ -6,6 +6,7 @@ import (
 	"encoding/json"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/admitd/admit/internal/llm"
 )
@@ -18,6 +19,8 @@ const (
 	InputMargin = 25
 	// maxChoices is the largest n that the APIs accept.
 	maxChoices = 128
+	// maxWindow bounds Call.Window, and so how long a call keeps its permit.
+	maxWindow = 24 * time.Hour
 )
 
 // Request is a caller's request, with its whole body.
@@ -49,6 +52,9 @@ type Call struct {
 	Streams, OmitsUsage bool
 	// Background says that the provider goes on after its response, and reports the usage in the stored object.
 	Background bool
+	// Window is the discounted completion window of a Background call, in which it may wait at the provider, or 0.
+	// Its name, such as "8h", is the call's Tier.
+	Window time.Duration
 	// UnbilledFields are the operator's patterns for fields that the proxy cannot price, but that do not change
 	// the bill.
 	UnbilledFields []string
@@ -196,6 +202,10 @@ func (c *Call) estimate(req *Request, r request) {
 		c.prompts, c.maxTokens, c.output = r.prompts(), limit, output
 	}
 	c.Background = string(r["background"]) == "true"
+	if name := r.object("background_options").text("completion_window"); c.Background && name != "" && name != "soonest" {
+		window, _ := time.ParseDuration(name)
+		c.Tier, c.Window = TierOf(name), min(max(window, time.Hour), maxWindow)
+	}
 	c.reserved = max(c.Estimate[Input], limit*c.Choices)
 	c.Streams = string(r["stream"]) == "true" || (c.row.streams && string(r["stream"]) != "false")
 	c.OmitsUsage = c.Endpoint == completions && c.Streams && string(r.object("stream_options")["include_usage"]) != "true"

@@ -34,6 +34,7 @@ type endpoint struct {
 	PathModel string
 
 	creates     bool
+	batch       bool
 	row         counted
 	lastSegment string
 }
@@ -41,6 +42,9 @@ type endpoint struct {
 // Generates reports whether the call can incur new usage, unlike one that only reads, cancels or lists. It is false
 // for every Plain call.
 func (e *endpoint) Generates() bool { return e.creates && e.Kind != Free }
+
+// IsBatch reports whether the path is that of a batch, or creates one.
+func (e *endpoint) IsBatch() bool { return e.batch }
 
 // IsInvoke reports whether the path is one of Bedrock's invoke paths.
 func (e *endpoint) IsInvoke() bool { return e.Endpoint == invoke }
@@ -107,6 +111,7 @@ func endpointOf(method, path string) endpoint {
 		}
 	default:
 		e.Reach = e.reachOf(method, segments)
+		e.batch = action == "batchgeneratecontent" || action == "asyncbatchembedcontent" || (e.PathModel == "" && e.Reach != RunsModel && slices.Contains(segments, "batches"))
 	}
 	return e
 }

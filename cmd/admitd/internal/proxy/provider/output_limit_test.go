@@ -13,6 +13,7 @@ func TestLimitOutputUsesTheEndpointsOwnField(t *testing.T) {
 	}{
 		{path: "/v1/chat/completions", body: `{"messages":[]}`, want: `{"max_tokens":7,"messages":[]}`},
 		{path: "/v1/chat/completions", body: `{"messages":[],"max_tokens":null}`, want: `{"max_completion_tokens":7,"messages":[]}`, toOpenAI: true},
+		{path: "/openai/deployments/prod/chat/completions", body: `{"messages":[]}`, want: `{"max_completion_tokens":7,"messages":[]}`},
 		{path: "/v1/responses", body: `{"input":"<a>"}`, want: `{"input":"<a>","max_output_tokens":7}`, toOpenAI: true},
 		{path: "/v1beta/models/m:generateContent", body: `{}`, want: `{"generationConfig":{"maxOutputTokens":7}}`},
 		{path: "/v1beta/models/m:generateContent", body: `{"generation_config":{"seed":1}}`, want: `{"generation_config":{"maxOutputTokens":7,"seed":1}}`},

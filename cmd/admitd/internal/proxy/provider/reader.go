@@ -231,6 +231,9 @@ func (r *UsageReader) Report(abandoned bool, unseen int64) (report Report, bille
 		Model: seen.model, Tier: TierOf(cmp.Or(seen.tier, r.call.Tier)), Reported: seen.reports > 0,
 		Region: seen.region, WritingSeconds: seen.writingMillis / 1000, Unread: seen.unread, Traits: seen.counts.traits(),
 	}
+	if r.call.Window > 0 { // the response names the standard tier
+		report.Tier = r.call.Tier
+	}
 	r.addFees(&report)
 	if !report.Reported {
 		worked := seen.textBytes > 0 || len(report.Tools) > 0 || (r.stream && seen.begun)
