@@ -16,6 +16,8 @@ type Entry struct {
 	Key, Value string
 	// Path means that Value is a result of FoldPath, and is compared with the folded form of a rule's pattern.
 	Path bool
+	// Exact means that Value is no path, even if Key is PathKey.
+	Exact bool
 }
 
 // Rules are the compiled Envoy rules of one pool. They are immutable.

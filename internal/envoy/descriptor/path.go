@@ -15,7 +15,7 @@ const PathKey = "path"
 
 // withFoldedPath returns the descriptor with the value of PathKey folded.
 func withFoldedPath(d []Entry) []Entry {
-	i := slices.IndexFunc(d, func(e Entry) bool { return e.Key == PathKey && !e.Path })
+	i := slices.IndexFunc(d, func(e Entry) bool { return e.Key == PathKey && !e.Path && !e.Exact })
 	if i < 0 {
 		return d
 	}

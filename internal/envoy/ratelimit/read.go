@@ -99,7 +99,7 @@ func readDescriptor(d *ratelimitcommonv3.RateLimitDescriptor, addend uint32) ask
 		a.hits, a.idle = -a.hits, a.hits == 0
 	}
 	for _, e := range d.GetEntries() {
-		entry := descriptor.Entry{Key: e.GetKey(), Value: e.GetValue(), Path: forwardauth.HasPath(e)}
+		entry := descriptor.Entry{Key: e.GetKey(), Value: e.GetValue(), Path: forwardauth.HasPath(e), Exact: forwardauth.IsExact(e)}
 		if entry.Path {
 			entry.Value = descriptor.FoldPath(entry.Value)
 		}
