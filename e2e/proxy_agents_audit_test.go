@@ -70,7 +70,7 @@ func (c auditedCall) body() string {
 	case "inline batch":
 		return `{"requests":[{"custom_id":"1","params":` + body + `}]}`
 	case "file batch":
-		return `{"input_file_id":"file-1","endpoint":"/v1/responses"}`
+		return `{"endpoint":"/v1/responses"}`
 	}
 	return body
 }

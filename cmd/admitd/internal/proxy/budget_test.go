@@ -189,7 +189,7 @@ func TestACallWithoutMaxTokensReservesItsModelsLimit(t *testing.T) {
 func TestOpeningBatchesOpensNoMedia(t *testing.T) {
 	t.Parallel()
 	r := newRig(t, "usage: {meters: [unpriced]}, "+oneDollar, reply(200, "application/json", "{}")).start("provider: openai\ncall_prices: {batches: 0}" + prices)
-	for _, path := range []string{"/v1/images/generations", "/v1/audio/speech", "/deployments/batches/images/generations", "/v1/files"} {
+	for _, path := range []string{"/v1/images/generations", "/v1/audio/speech", "/v1/images/batches", "/v1/files"} {
 		r.want(r.post("a", path, `{"model": "batches"}`), http.StatusBadRequest, "call_prices")
 	}
 	r.want(r.post("a", "/v1/batches", "{}"), http.StatusOK, "")
