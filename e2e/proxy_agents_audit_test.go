@@ -9,6 +9,7 @@ import (
 	"net/http"
 	"net/http/httptest"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"strings"
 	"sync"
@@ -63,14 +64,14 @@ type auditedCall struct {
 	stream bool
 }
 
-func (c auditedCall) body() string {
+func (c auditedCall) body(file string) string {
 	body := fmt.Sprintf(`{%s,"max_tokens":32000,"stream":%t,"messages":[{"role":"user","content":"%s %s"}]}`,
 		c.fields, c.stream, c.tenant, strings.Repeat("code", c.fresh+c.cached))
 	switch c.name {
 	case "inline batch":
 		return `{"requests":[{"custom_id":"1","params":` + body + `}]}`
 	case "file batch":
-		return `{"endpoint":"/v1/responses"}`
+		return `{"input_file_id":"` + file + `","endpoint":"/v1/responses"}`
 	}
 	return body
 }
@@ -79,12 +80,28 @@ type audit struct {
 	agentRun
 	// calls has each auditedCall by ID, and keyFiles the file of the key that the provider got with it.
 	calls, keyFiles sync.Map
+	// files has each tenant's ID for the file of its batches.
+	files map[string]string
+}
+
+// giveFile gives the tenants a file that was uploaded without the proxy, as an operator does.
+func (a *audit) giveFile(t *testing.T) {
+	a.files = map[string]string{}
+	for _, tenant := range agentTenants {
+		cmd := exec.CommandContext(t.Context(), harness.Binary(t, "admitctl"), "tenant", "tag", "openai", tenant, "file-1")
+		cmd.Env, cmd.Stderr = []string{"ADMIT_ADDR=" + a.proxy.node}, t.Output()
+		id, err := cmd.Output()
+		if err != nil {
+			t.Fatal(err)
+		}
+		a.files[tenant] = strings.TrimSpace(string(id))
+	}
 }
 
 func (a *audit) send(tenant string, c auditedCall) {
 	a.calls.Store(c.tenant, c)
 	url := *a.proxy.url.Load() + c.path + "?" + fmt.Sprintf(agentQuery, c.fresh, c.cached, c.output, c.tenant)
-	req, _ := http.NewRequest(http.MethodPost, url, strings.NewReader(c.body()))
+	req, _ := http.NewRequest(http.MethodPost, url, strings.NewReader(c.body(a.files[tenant])))
 	req.Header.Set("X-Tenant", tenant)
 	req.Header.Set("X-Call", c.tenant)
 	resp, err := (&http.Client{Timeout: patience}).Do(req)
@@ -147,6 +164,7 @@ func auditAgents(t *testing.T) {
 	t.Cleanup(server.Close)
 	routes := "routes:\n" + fmt.Sprintf(auditRoute, "openai", server.URL, dir) + fmt.Sprintf(auditRoute, "anthropic", server.URL, dir)
 	a.proxy = startEmbeddedProxyWith(t, auditPolicy, routes)
+	a.giveFile(t)
 	a.crashUnderTraffic(t)
 	rows := a.proxy.ledgerBy("tenant", "call", "account")
 	server.Close() // waits for the calls that it finishes for nobody
