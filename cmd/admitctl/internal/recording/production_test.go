@@ -96,10 +96,10 @@ var productionLogs = []readableFile{
 	{"forwarded and peer", lines(combined+` "198.51.100.7"`, combined+` "-"`), "key:ip keys.ip=address:extra1+client:1", "0s 192.0.2.1 keys:ip=12:198.51.100.7; 0s 192.0.2.1 keys:ip=9:192.0.2.1", ""},
 
 	{"descriptors", strings.Replace(combined, "/v1/", "//v%31/", 1), pageRules,
-		"0s 192.0.2.1 descriptors:[[{customer ann false}] [{customer ann false} {path /v1/items true}] [{remote_address 192.0.2.1 false}] [{site a/b false}]]", "descriptor path: from path"},
-	{"a path with its query", envoy, "descriptors:path=header:uri duration=", "500ms 192.0.2.1 descriptors:[[{path /v1/items?a=1 false}]]", ""},
+		"0s 192.0.2.1 descriptors:[[{customer ann false false}] [{customer ann false false} {path /v1/items true false}] [{remote_address 192.0.2.1 false false}] [{site a/b false false}]]", "descriptor path: from path"},
+	{"a path with its query", envoy, "descriptors:path=header:uri duration=", "500ms 192.0.2.1 descriptors:[[{path /v1/items?a=1 false false}]]", ""},
 	{"descriptors without a value", lines(strings.Replace(combined, "ann", "-", 1), strings.Replace(combined, "/v1/", "/../", 1)), pageRules,
-		"0s 192.0.2.1 descriptors:[[{remote_address 192.0.2.1 false}] [{site a/b false}]]", "its customer has no value|ambiguous path, which forward auth rejects"},
+		"0s 192.0.2.1 descriptors:[[{remote_address 192.0.2.1 false false}] [{site a/b false false}]]", "its customer has no value|ambiguous path, which forward auth rejects"},
 }
 
 func TestDoubts(t *testing.T) {
