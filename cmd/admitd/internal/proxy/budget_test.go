@@ -146,7 +146,11 @@ prices: {small: {input: 1, output: 1, cache_read: 1}, big: {input: 4, output: 10
 		"by-model-and-n":   {"/v1/images/generations", `{"model": "painter", "n": 3}`, ``, 120000},
 		"by-model-in-form": {"/v1/images/edits", "--b\r\nContent-Disposition: form-data; name=model\r\n\r\npainter\r\n--b--", ``, 40000},
 	} {
-		r.want(r.post(tenant, c.path, c.request, "X-Reply: {"+c.reply+"}", "Content-Type: multipart/form-data; boundary=b"), http.StatusOK, "")
+		kind := "application/json"
+		if strings.HasPrefix(c.request, "--b") {
+			kind = "multipart/form-data; boundary=b"
+		}
+		r.want(r.post(tenant, c.path, c.request, "X-Reply: {"+c.reply+"}", "Content-Type: "+kind), http.StatusOK, "")
 		r.wantUsed(tenant, "", map[string]int64{"dollars": c.want})
 	}
 	r.want(r.monitoring("/metrics"), http.StatusOK, `admit_proxy_uncounted_total{route="/"} 4`)

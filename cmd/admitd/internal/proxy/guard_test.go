@@ -47,13 +47,13 @@ func TestKeysNameTenantsAndStayInTheProxy(t *testing.T) {
 		{[]string{"X-Api-Key: secret-typo", "X-Tenant: acme"}, 401, "authentication_error"},
 		{[]string{"X-Tenant: acme"}, 401, "authentication_error"},
 	} {
-		got := r.do(http.MethodGet, "/v1/files/f1", "", c.headers...)
+		got := r.do(http.MethodGet, "/v1/skills/s1", "", c.headers...)
 		if r.want(got, c.status, c.text); strings.Contains(got.body, "secret-") {
 			t.Errorf("a caller's secret came back: %s", got.body)
 		}
 	}
-	r.want(r.do(http.MethodGet, "/v1/files/f1", "", "X-Api-Key: secret-acme", "X-Category: typo"), 400, `no category \"typo\""`)
-	r.want(r.do(http.MethodGet, "/v1/files/f1", "", "X-Api-Key: secret-gateway", "X-Tenant: acme", "X-Category: typo"), 400, "valid categories: otp")
+	r.want(r.do(http.MethodGet, "/v1/skills/s1", "", "X-Api-Key: secret-acme", "X-Category: typo"), 400, `no category \"typo\""`)
+	r.want(r.do(http.MethodGet, "/v1/skills/s1", "", "X-Api-Key: secret-gateway", "X-Tenant: acme", "X-Category: typo"), 400, "valid categories: otp")
 	r.wantUsed("acme", "", map[string]int64{"calls": 2})
 	r.wantUsed("globex", "", map[string]int64{"calls": 1})
 
@@ -62,11 +62,11 @@ func TestKeysNameTenantsAndStayInTheProxy(t *testing.T) {
 	r.proxy.Reload()
 	r.file("keys", "not a keys file")
 	r.proxy.Reload()
-	r.want(r.do(http.MethodGet, "/v1/files/f1", "", "X-Api-Key: secret-new"), http.StatusOK, "sk-rotated")
-	r.want(r.do(http.MethodGet, "/v1/files/f1", "", "X-Api-Key: secret-acme"), http.StatusUnauthorized, "")
+	r.want(r.do(http.MethodGet, "/v1/skills/s1", "", "X-Api-Key: secret-new"), http.StatusOK, "sk-rotated")
+	r.want(r.do(http.MethodGet, "/v1/skills/s1", "", "X-Api-Key: secret-acme"), http.StatusUnauthorized, "")
 
 	r.target.Close()
-	r.want(r.do(http.MethodGet, "/v1/files/f1?key=secret-query", "", "X-Api-Key: secret-new"), http.StatusBadGateway, "")
+	r.want(r.do(http.MethodGet, "/v1/skills/s1?key=secret-query", "", "X-Api-Key: secret-new"), http.StatusBadGateway, "")
 	if log := r.log.String(); strings.Contains(log, "secret-") || strings.Contains(log, "sk-") || !strings.Contains(log, "keys_file") {
 		t.Errorf("want the bad file and no key in the log:\n%s", log)
 	}

@@ -39,7 +39,8 @@ func TestUnpricedCallsAreCounted(t *testing.T) {
 	t.Parallel()
 	for ledger, want := range map[string]int64{"usage: {meters: [unpriced]}": 1, "usage: {}": 0} {
 		r := newRig(t, ledger, reply(200, "application/json", `{"id": "b1"}`)).start("provider: openai\ncall_prices: {/v1/files: 0}" + anyPath + prices)
-		for _, path := range []string{"/v1/files", "/v1/batches", "/v1/batches/b1", "/v1/batches/b1/cancel"} {
+		batch := "/v1/batches/" + r.tagged("a", "b1")
+		for _, path := range []string{"/v1/files", "/v1/batches", batch, batch + "/cancel"} {
 			r.want(r.post("a", path, "{}"), http.StatusOK, "")
 		}
 		r.callLines(4)

@@ -43,7 +43,7 @@ func TestAJWTNamesTheTenantAndStaysInTheProxy(t *testing.T) {
 		{[]string{"Api-Key: " + issuer.Token(signingKey, oidctest.Claims{"groups": "acme", "aud": "other"})}, 401, "audience"},
 		{[]string{"X-Tenant: acme"}, 401, "no JWT"},
 	} {
-		got := r.do(http.MethodGet, "/v1/files/f1", "", c.headers...)
+		got := r.do(http.MethodGet, "/v1/skills/s1", "", c.headers...)
 		if r.want(got, c.status, c.text); strings.Contains(got.body, "eyJ") {
 			t.Errorf("a token came back: %s", got.body)
 		}

@@ -72,7 +72,7 @@ func TestConversationsAndFilesStayOnTheirAccount(t *testing.T) {
 		r.want(r.post("a", "/v1/responses", turn+`, {"role": "user", "content": "go on"}]}`), 200, first)
 		r.want(r.post(tenant, "/v1/batches", "{}"), 200, file)
 		r.callLines(4*i + 4)
-		used["turn"+first], used["file"+file] = true, true
+		used["turn"+first], used["file"+strings.Split(file, "_")[0]] = true, true // a file's ID ends in its tenant's tag
 	}
 	if len(used) != 4 {
 		t.Errorf("only these were used: %v", used)
@@ -94,7 +94,7 @@ routes:
 		r.want(get("/v1/responses/"+id), 200, id)
 	}
 	r.want(get("/v1/responses/"+r.tagged("a", "of-own")), 200, "of-own")
-	r.want(get("/v1/files/of-nobody"), 404, "not here")
+	r.want(get("/v1/files/"+r.tagged("a", "of-nobody")), 404, "not here")
 	r.want(r.post("a", "/v1/responses", `{"model": "gpt-1", "previous_response_id": "`+r.tagged("a", "of-nobody")+`"}`), 400, "previous_response_not_found")
 	r.want(get("/v1/organization/admin_api_keys"), 404, "no route has the model")
 	if lines := r.callLines(8); len(lines) != 8 {
@@ -102,8 +102,8 @@ routes:
 	}
 
 	b.Close()
-	r.eventually("its object is not called missing", func() bool { return get("/v1/files/of-b").status == http.StatusServiceUnavailable })
-	r.want(get("/v1/files/of-own"), 200, "of-own")
+	r.eventually("its object is not called missing", func() bool { return get("/v1/files/"+r.tagged("a", "of-b")).status == http.StatusServiceUnavailable })
+	r.want(get("/v1/files/"+r.tagged("a", "of-own")), 200, "of-own")
 }
 
 func TestASilentTargetLosesItsCallsAndGetsThemBack(t *testing.T) {
@@ -226,8 +226,8 @@ func TestABrokenRouteHidesNoOthersObjects(t *testing.T) {
 		r := newRig(t, "", reply(status, "application/json", "{}"))
 		r.startWith(fmt.Sprintf("tenant_header: X-Tenant\nroutes:\n- {pool: p, provider: openai, refuse_uncounted: false, models: [a], target: %s}\n- {pool: p, provider: openai, refuse_uncounted: false, models: [b], target: %s}",
 			r.target.URL, r.serve(account("b")).URL))
-		r.want(r.do(http.MethodGet, "/v1/files/of-b", "", "X-Tenant: a"), 200, "of-b")
-		r.want(r.do(http.MethodGet, "/v1/files/of-a", "", "X-Tenant: a"), 503, "may have")
+		r.want(r.do(http.MethodGet, "/v1/files/"+r.tagged("a", "of-b"), "", "X-Tenant: a"), 200, "of-b")
+		r.want(r.do(http.MethodGet, "/v1/files/"+r.tagged("a", "of-a"), "", "X-Tenant: a"), 503, "may have")
 	}
 }
 
