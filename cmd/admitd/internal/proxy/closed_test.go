@@ -12,14 +12,14 @@ func TestASharedRouteForwardsOnlyWhatIsOpened(t *testing.T) {
 	t.Parallel()
 	const image = ` {"model": "dall-e-3"}`
 	wholeAccount := []string{
-		"GET /v1/files", "GET /v1/files/", "GET /v1/files//;a", "GET /v1/%66iles?limit=1", "GET /v1/Files", "GET /v1/messages/batches",
+		"GET /v1/files", "GET /v1/files/", "GET /v1/files;a//", "GET /v1/%66iles?limit=1", "GET /v1/Files", "GET /v1/messages/batches",
 		"GET /v1/chat/completions", "GET /v1/fine_tuning/jobs", "DELETE /api/delete", "POST /api/pull" + image, "GET /slots", "DELETE /v1/models/ft:a",
 		"GET /v1/agents/memory_stores", "POST /v1/realtime/client_secrets",
 	}
 	for settings, c := range map[string]struct{ open, closed []string }{
 		"": {
 			open:   []string{"POST /v1/chat/completions {}", "GET /v1/models"},
-			closed: append(wholeAccount, "POST /v1/files", "GET /v1/files/f1", "DELETE /v1/files/f1", "GET /v1/chat/completions/c1", "POST /v1/images/edits"+image, "GET /new"),
+			closed: append(wholeAccount, "POST /v1/files", "GET /v1/files/OWN", "DELETE /v1/files/OWN", "GET /v1/chat/completions/c1", "POST /v1/images/edits"+image, "GET /new"),
 		},
 		"call_prices: {dall-e-3: 0.04}": {
 			open:   []string{"POST /v1/images/edits" + image},
@@ -39,7 +39,7 @@ func TestASharedRouteForwardsOnlyWhatIsOpened(t *testing.T) {
 		r := newRig(t, "", ok).start("provider: openai\n" + settings)
 		for want, requests := range map[int][]string{http.StatusOK: c.open, http.StatusBadRequest: c.closed} {
 			for _, request := range requests {
-				part := strings.SplitN(request+" ", " ", 3)
+				part := strings.SplitN(strings.Replace(request, "OWN", r.tagged("a", "f1"), 1)+" ", " ", 3)
 				got := r.do(part[0], part[1], part[2], "X-Tenant: a")
 				if got.status != want || (want != http.StatusOK && !strings.Contains(got.body, "call_prices")) {
 					t.Errorf("with %q, %s: got %d %s, want %d", settings, request, got.status, got.body, want)
@@ -47,6 +47,13 @@ func TestASharedRouteForwardsOnlyWhatIsOpened(t *testing.T) {
 			}
 		}
 	}
+}
+
+// A server that drops parameters would list the whole account.
+func TestAParameterInPlaceOfAFilesIDIsNotForwarded(t *testing.T) {
+	t.Parallel()
+	r := newRig(t, "", ok).start("provider: openai\ncall_prices: {/v1/files*: 0}")
+	r.want(r.do(http.MethodGet, "/v1/files//;a", "", "X-Tenant: a"), http.StatusNotFound, "was not found")
 }
 
 func TestARouteOfOneTenantForwardsEveryPath(t *testing.T) {
