@@ -19,7 +19,7 @@ var (
 	idKeys = []string{
 		".previousresponseid", ".comparisonresponseid", ".previousinteractionid", ".previousmessageid",
 		".fileid", ".fileids", ".inputfileid", ".outputfileid", ".errorfileid", ".trainingfile", ".validationfile", ".fileuri", ".inputconfig.filename",
-		".vectorstoreid", ".vectorstoreids", ".container", ".container.id", ".containerid", ".cachedcontent",
+		".datasource.source.id", ".vectorstoreid", ".vectorstoreids", ".container", ".container.id", ".containerid", ".cachedcontent",
 	}
 	// linkKeys hold any link, which may be that of a file at Gemini.
 	linkKeys = []string{".uri", ".downloaduri", ".url", ".fileurl", ".imageurl"}

@@ -14,7 +14,7 @@ var sdkFields = map[string]string{
 	// The proxy refuses the ID without the tenant's tag.
 	"owned": `previous_response_id comparison_response_id previous_interaction_id previous_message_id conversation conversation.id
 		file_id file_ids file_uri input_file_id training_file validation_file vector_store_ids container container.id container_id
-		cached_content file_name`,
+		cached_content file_name data_source.source.id`,
 	// The same, if the link is that of a file at Gemini.
 	"link": `uri download_uri url file_url image_url`,
 	// These name an object that has no owner, as "Stored objects" in docs/reference/proxy.md says.

@@ -31,6 +31,7 @@ REQUESTS = {
     "/v1/vector_stores": "openai.types:VectorStoreCreateParams openai.types.vector_stores:FileBatchCreateParams",
     "/v1/containers": "openai.types:ContainerCreateParams",
     "/v1/fine_tuning/jobs": "openai.types.fine_tuning:JobCreateParams",
+    "/v1/evals/e/runs": "openai.types.evals:RunCreateParams",
     "/v1/messages": "anthropic.types.message_create_params:MessageCreateParamsBase"
     " anthropic.types.beta.message_create_params:MessageCreateParamsBase",
     "/v1/messages/count_tokens": "anthropic.types.beta:MessageCountTokensParams",
