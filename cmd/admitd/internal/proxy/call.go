@@ -32,6 +32,8 @@ type call struct {
 	// api is what the request asks of the target.
 	api  provider.Call
 	keys *client.Keys
+	// limitedChat means that the body's max_tokens is the route's default_max_tokens, which a target may need in another field.
+	limitedChat bool
 	// listsModels means that the request is for the whole list of models.
 	listsModels bool
 	// tagsIDs is set if the IDs of stored objects in the response get the tenant's tag (see owner.go).
@@ -161,7 +163,9 @@ func (c *call) affinityOf(req *provider.Request) targets.Affinity {
 func (c *call) read(req *provider.Request) (*plan, *refusal) {
 	r := c.route
 	req.Path = r.upstreams[0].resolve(c.in.URL, c.url).Path
-	r.limitOutput(req)
+	if r.DefaultMaxTokens > 0 && !r.generic() {
+		c.limitedChat = req.LimitOutput(func(model string) int64 { return r.terms.OutputLimit(model, int64(r.DefaultMaxTokens)) })
+	}
 	var err error
 	if c.api, err = r.provider.Read(req); err != nil {
 		return nil, refuse(http.StatusBadRequest, "INVALID_BODY", "%v", err)

@@ -3,9 +3,12 @@ package proxy
 import (
 	"cmp"
 	"fmt"
+	"net/http"
 	"slices"
+	"strings"
 
 	"github.com/admitd/admit/cmd/admitd/internal/proxy/billing"
+	"github.com/admitd/admit/cmd/admitd/internal/proxy/wildcard"
 	"github.com/admitd/admit/internal/llm"
 	admitv1 "github.com/admitd/admit/proto/admit/v1"
 )
@@ -13,23 +16,26 @@ import (
 // checkCountable returns an error for a bucket that the routes' calls reach, and that would never count them.
 func (p *pool) checkCountable(routes []*route) error {
 	for _, b := range p.buckets {
-		reaching := routesTo(b, routes)
+		reaching := p.routesTo(b, routes)
 		countsTokens := billing.MeterOf(b) != billing.NoMeter && b.GetCharge() != admitv1.Bucket_PERMIT
 		if i := slices.IndexFunc(reaching, (*route).generic); i >= 0 && countsTokens {
 			return fmt.Errorf("provider: the bucket %q counts %s, which the route %s cannot read; set provider to openai, anthropic or gemini, or give the bucket categories that the route does not use",
 				b.GetName(), b.GetMeter(), reaching[i].name)
 		}
-		sendsKey := func(r *route) bool { return r.fills(b.GetKey()) || (!r.generic() && p.records(b.GetKey())) }
-		if b.GetKey() != "" && len(reaching) > 0 && !slices.ContainsFunc(reaching, sendsKey) {
-			return fmt.Errorf("keys: the bucket %q counts by the key %q, which the route %s never sends; add it to the route's keys", b.GetName(), b.GetKey(), reaching[0].name)
+		lacksKey := func(r *route) bool { return !r.fills(b.GetKey()) && (r.generic() || !p.records(b.GetKey())) }
+		if i := slices.IndexFunc(reaching, lacksKey); i >= 0 && b.GetKey() != "" {
+			return fmt.Errorf("keys: the bucket %q counts by the key %q, which the route %s never sends; add it to the route's keys, or give the bucket categories that the route does not use",
+				b.GetName(), b.GetKey(), reaching[i].name)
 		}
 	}
 	return nil
 }
 
 // routesTo returns the routes whose calls may meet a bucket.
-func routesTo(b *admitv1.Bucket, routes []*route) []*route {
-	return slices.DeleteFunc(slices.Clone(routes), func(r *route) bool { return !r.selectsCategoryOf(b) })
+func (p *pool) routesTo(b *admitv1.Bucket, routes []*route) []*route {
+	return slices.DeleteFunc(slices.Clone(routes), func(r *route) bool {
+		return hasCategories(b) && !slices.ContainsFunc(b.GetCategories(), func(category string) bool { return r.selects(category, p) })
+	})
 }
 
 // warnOfMismatch logs a warning for each part of a pool's policy that does not fit its routes' configuration.
@@ -58,7 +64,7 @@ func (w *poolWatcher) warnOfMismatch() {
 	}
 	for _, b := range p.buckets {
 		log := w.log.With("pool", w.name, "bucket", b.GetName())
-		reaching := routesTo(b, routes)
+		reaching := p.routesTo(b, routes)
 		if b.GetKey() == "user" && p.records("user") && slices.ContainsFunc(reaching, func(r *route) bool { return !r.generic() && !r.fills("user") }) {
 			log.Warn("callers can avoid this KEY bucket, because only the request's body names its user; add the key to the route's keys, with caller: true or required: true", "key", "user")
 		}
@@ -87,11 +93,37 @@ func (r *route) warnOfMissingKey() {
 
 func (r *route) generic() bool { return r.Provider == "generic" }
 
-// selectsCategoryOf reports whether some request on the route could get a category that b applies to, given that
-// callers choose their headers and models.
-func (r *route) selectsCategoryOf(b *admitv1.Bucket) bool {
-	return !hasCategories(b) || r.CategoryHeader != "" || !r.generic() ||
-		slices.ContainsFunc(r.Categories, func(rule CategoryRule) bool { return slices.Contains(b.GetCategories(), rule.Category) })
+// selects reports whether some request on the route could get the category, given that callers choose their paths,
+// headers and models.
+func (r *route) selects(category string, p *pool) bool {
+	h := http.Header{}
+	if r.CategoryHeader != "" {
+		h.Set(r.CategoryHeader, category)
+	}
+	return slices.ContainsFunc(r.sampleModels(category), func(model string) bool {
+		chosen, _ := r.categoryFor(h, "/-", model, p) // only a rule for every path matches this one
+		return chosen == category ||
+			slices.ContainsFunc(r.Categories, func(rule CategoryRule) bool { return rule.Category == category && wildcard.Match(rule.Model, model) })
+	})
+}
+
+// sampleModels returns the route's models that are most likely to get the category: its name, a longer name of its
+// family, and names that fit the route's patterns.
+func (r *route) sampleModels(category string) []string {
+	if r.generic() {
+		return []string{""}
+	}
+	fillers := []string{"", category, category + "-"}
+	for _, rule := range r.Categories {
+		fillers = append(fillers, rule.Model)
+	}
+	var models []string
+	for _, pattern := range append([]string{"*"}, r.Models...) {
+		for _, filler := range fillers {
+			models = append(models, strings.ReplaceAll(pattern, "*", filler))
+		}
+	}
+	return slices.DeleteFunc(models, func(model string) bool { return r.group.routeFor(model) != r })
 }
 
 func (r *route) fills(key string) bool {

@@ -25,6 +25,8 @@ import (
 type route struct {
 	Route
 	name string
+	// group has all routes of its path.
+	group routeGroup
 	// upstreams and targets have the same order.
 	upstreams []*upstream
 	targets   *targets.Set
@@ -62,15 +64,6 @@ func (r *route) termsWith(file map[string]billing.Price, manyTenants bool) *bill
 		terms.Targets = append(terms.Targets, billing.Target{Model: u.Model, Prefix: u.PricesPrefix, Surcharge: billing.SurchargeAt(u.url.Hostname())})
 	}
 	return terms
-}
-
-// limitOutput sends default_max_tokens with a request that has no limit, so that a budget can rely on it.
-func (r *route) limitOutput(req *provider.Request) {
-	if r.DefaultMaxTokens == 0 || r.generic() {
-		return
-	}
-	toOpenAI := slices.ContainsFunc(r.upstreams, func(u *upstream) bool { return provider.IsOpenAIModel(cmp.Or(u.Model, req.Model())) })
-	req.LimitOutput(func(model string) int64 { return r.terms.OutputLimit(model, int64(r.DefaultMaxTokens)) }, toOpenAI)
 }
 
 // permitsAfter429 is how long after a rate limit or overload requests take permits instead of leased tokens,

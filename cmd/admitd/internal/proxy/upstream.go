@@ -96,7 +96,10 @@ func (u *upstream) address(c *call, o outbound, secrets *credentials) outbound {
 		o.body = req.Body
 	}
 	out.URL, out.Header = u.resolve(c.in.URL, rest), out.Header.Clone() // the next target must not get this one's key
-	out.Close = c.api.Streams && u.url.Scheme == "http"                 // llama.cpp hangs up after a stream without saying so
+	if c.limitedChat {
+		o.body = provider.SpellChatLimit(o.body, out.URL.Path, cmp.Or(u.Model, c.api.Model()))
+	}
+	out.Close = c.api.Streams && u.url.Scheme == "http" // llama.cpp hangs up after a stream without saying so
 	u.authorize(&out, c.route.provider, secrets)
 	return outbound{&out, o.body}
 }

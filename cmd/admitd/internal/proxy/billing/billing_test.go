@@ -167,7 +167,7 @@ func TestACallWithoutALimitReservesItsModelsLimit(t *testing.T) {
 		terms := &Terms{Provider: provider.Named("openai"), Prices: prices, Targets: []Target{{}, {Model: c.fallback}}}
 		req := &provider.Request{Method: http.MethodPost, Path: "/v1/responses", Body: []byte("{" + c.fields + "}")}
 		if c.setting > 0 {
-			req.LimitOutput(func(model string) int64 { return terms.OutputLimit(model, c.setting) }, false)
+			req.LimitOutput(func(model string) int64 { return terms.OutputLimit(model, c.setting) })
 		}
 		call, _ := terms.Provider.Read(req)
 		bill, err := New(terms, meters, &call, "", "")
