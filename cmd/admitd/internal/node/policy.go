@@ -75,7 +75,7 @@ func (n *Node) proposePolicy(ctx context.Context) (applied bool, err error) {
 			return true, nil
 		}
 		n.security.reloads.Record(reload.Policy, nil)
-		return true, n.recordPolicyFile(sum, res.Revision)
+		return true, n.recordPolicyFile(reading{sum, res.Revision})
 	case res.Err.Reason == admission.RevisionConflict:
 		return false, nil
 	}

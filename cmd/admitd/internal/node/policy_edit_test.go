@@ -32,6 +32,14 @@ func applyByHand(t *testing.T, n *Node, slots int64) {
 	}
 }
 
+// applyMany applies more policies than the history keeps. The last has 130 slots.
+func applyMany(t *testing.T, n *Node) {
+	t.Helper()
+	for i := range int64(30) {
+		applyByHand(t, n, 101+i)
+	}
+}
+
 func wantSlots(t *testing.T, when string, n *Node, slots int64) {
 	t.Helper()
 	if p, _ := n.Policy(); p.Pools[0].MaxActive != slots {
@@ -66,10 +74,11 @@ func TestOnlyAnEditedPolicyFileIsApplied(t *testing.T) {
 	}
 	applyByHand(t, n, 5)
 	restart("the founding file", poolWithSlots(1)+"\n# a note\n", 5, false)
-	if err := n.recordPolicyFile(checksum([]byte(poolWithSlots(1))), 1); err != nil {
-		t.Fatal(err)
+	for _, note := range []string{"", "\n# a note\n"} {
+		write(t, filepath.Join(cfg.Data, policyRecordFile), checksum([]byte(poolWithSlots(1)))+" 1\n")
+		restart("the founding file as 0.6.0 recorded it"+note, poolWithSlots(1)+note, 5, false)
 	}
-	restart("the founding file as 0.6.0 recorded it", poolWithSlots(1), 5, false)
+	applyMany(t, n)
 	restart("edited", poolWithSlots(2), 2, false)
 	applyByHand(t, n, 3)
 	restart("unchanged", poolWithSlots(2), 3, false)
@@ -86,6 +95,16 @@ func TestOnlyAnEditedPolicyFileIsApplied(t *testing.T) {
 		t.Fatal(err)
 	}
 	restart("first read", poolWithSlots(4), 1, false)
+	restart("another edit that needs force", "pools: [{name: other}]", 1, true)
+	restart("that edit withdrawn", poolWithSlots(4), 1, false)
+	restart("that edit again", "pools: [{name: other}]", 1, true)
+	applyByHand(t, n, 6)
+	restart("a failed edit after a newer policy", "pools: [{name: other}]", 6, false)
+
+	write(t, cfg.PolicyFile, poolWithSlots(7))
+	applyByHand(t, n, 7)
+	applyByHand(t, n, 8)
+	restart("an edit that was applied by hand and replaced", poolWithSlots(7), 8, false)
 }
 
 func TestANodeDrainsNothingByItself(t *testing.T) {
@@ -140,18 +159,25 @@ func TestAMemberAppliesAnEditOnce(t *testing.T) {
 
 	applyByHand(t, leader, 4)
 	awaitRevision(t, late, 4)
-	write(t, file, poolWithSlots(3))
+	write(t, file, poolWithSlots(1))
 	if err := late.ApplyPolicyFile(soon(t)); err != nil {
 		t.Fatal(err)
 	}
-	wantSlots(t, "after an edit back to a revision that the node had seen", leader, 3)
+	wantSlots(t, "after an edit back to a revision that the node had seen", leader, 1)
+
+	applyMany(t, leader)
+	awaitRevision(t, first, 35)
+	if err := first.ApplyPolicyFile(soon(t)); err != nil {
+		t.Fatal(err)
+	}
+	wantSlots(t, "after a node read an edit that has left the history", leader, 130)
 
 	late.Stop()
 	replacement := c.cfgs[(i+2)%3]
 	replacement.Data = t.TempDir()
 	write(t, filepath.Join(backups, "admit-old-20200101T000000Z.backup"), "")
 	startNode(t, replacement)
-	wantSlots(t, "after a node joined", leader, 3)
+	wantSlots(t, "after a node joined", leader, 130)
 }
 
 func TestNoClusterIsFoundedBesideBackups(t *testing.T) {

@@ -1,12 +1,15 @@
 package node
 
 import (
+	"bytes"
+	"cmp"
 	"context"
 	"crypto/sha256"
 	"encoding/json"
 	"errors"
 	"fmt"
 	"io/fs"
+	"log/slog"
 	"os"
 	"path/filepath"
 	"slices"
@@ -23,15 +26,15 @@ import (
 )
 
 // This file applies each edit of policy_file once. An edit is a change of the file's settings since this node last read
-// it. The node applies it as `admitctl policy apply` would without flags, unless the cluster has had that policy since.
+// it. The node applies it as `admitctl policy apply` would without flags, unless a newer policy may have replaced it.
 // For example, node A applies an edit, an operator applies another policy, and node B restarts: B leaves that policy.
 //
 // Policies are compared by policySum. The record has the sum of the file as written, without the defaults, so that a
 // release with a new default does not make it an edit.
 
 const (
-	// policyRecordFile is in the data directory. It has the SHA-256 of policy_file's settings, and the revision that was in
-	// force when the node last read it.
+	// policyRecordFile is in the data directory. Its first line is the reading that the node last applied or skipped. A
+	// second line is the first reading of an edit that has failed since.
 	policyRecordFile   = "policy_file.read"
 	policyRecordFormat = "%s %d\n"
 	// appliedFromFile is the author that the policy history shows for an edit of policy_file.
@@ -40,13 +43,19 @@ const (
 	policyFileTimeout = 30 * time.Second
 )
 
+// reading is the policySum of policy_file, and the revision that was in force when the node read it.
+type reading struct {
+	sum      string
+	revision int64
+}
+
 // ForcePolicyFile makes the node apply policy_file at this start even if it is unchanged, drains a pool or deletes stored data.
 func ForcePolicyFile() Option {
 	return func(n *Node) { n.forcePolicyFile = true }
 }
 
 // ApplyPolicyFile applies policy_file if it was edited. It refuses an edit that needs --drain or --force. After an
-// error, which is logged and exported, the current policy stays and the next call tries again.
+// error, which is logged and exported, the current policy stays and the next call tries again, until another policy is applied.
 func (n *Node) ApplyPolicyFile(ctx context.Context) error {
 	return n.followPolicyFile(ctx, false)
 }
@@ -91,7 +100,7 @@ func (n *Node) applyEdit(ctx context.Context, force bool) error {
 	if err != nil {
 		return err
 	}
-	lastSum, lastRevision, err := n.readPolicyRecord()
+	last, failed, err := n.readPolicyRecord()
 	if err != nil {
 		return err
 	}
@@ -100,35 +109,43 @@ func (n *Node) applyEdit(ctx context.Context, force bool) error {
 	current := history[len(history)-1].Revision
 	message, next, invalid := policy.Load(n.cfg.PolicyFile, text)
 	if invalid != nil {
-		if lastSum == "" { // record it, so that its correction is an edit
-			return errors.Join(invalid, n.recordPolicyFile(checksum(text), current))
+		if last.sum == "" { // record it, so that its correction is an edit
+			return errors.Join(invalid, n.recordPolicyFile(reading{checksum(text), current}))
 		}
 		return invalid
 	}
-	sum, inForce := policySum(message), lastRevisionWith(history, next)
+	now, inForce := reading{policySum(message), current}, lastRevisionWith(history, next)
+	skip := func(level slog.Level, reason string) error {
+		n.log.Log(ctx, level, "keeping the current policy, which differs from policy_file; to use the file, run admitctl policy apply "+n.cfg.PolicyFile,
+			"reason", reason, "policy", current)
+		return n.recordPolicyFile(now)
+	}
 	switch {
 	case force:
-	case lastSum == sum, inForce == current,
-		lastSum == checksum(text): // a node that founded its cluster under 0.6.0 recorded the text
-		return n.recordPolicyFile(sum, current)
-	case lastSum == "":
-		n.log.Info("keeping the stored policy, which differs from policy_file; to use the file, edit it or run admitctl policy apply",
-			"policy_file", n.cfg.PolicyFile, "policy", current)
-		return n.recordPolicyFile(sum, current)
-	case inForce > lastRevision:
-		n.log.Info("keeping the current policy, which has replaced this edit of policy_file; to return to the file, run admitctl policy apply",
-			"policy_file", n.cfg.PolicyFile, "policy", current)
-		return n.recordPolicyFile(sum, current)
+	case last.sum == now.sum, inForce == current,
+		last.sum == checksum(text): // a node that founded its cluster under 0.6.0 recorded the text
+		return n.recordPolicyFile(now)
+	case last.sum == "":
+		return skip(slog.LevelInfo, "this node has not read the file before")
+	case failed.sum == now.sum && failed.revision < current:
+		return skip(slog.LevelWarn, "the edit failed, and another policy has been applied since")
+	case inForce >= last.revision:
+		return skip(slog.LevelWarn, fmt.Sprintf("the edit was revision %d, which a newer policy has replaced", inForce))
+	case n.cfg.Clustered() && history[0].Revision > last.revision:
+		return skip(slog.LevelWarn, "the history is too short to show whether another node has applied the edit")
 	}
 	req := &admitv1.ApplyPolicyRequest{Policy: message, ExpectedRevision: &current, Drain: force, Force: force}
 	applied, err := n.server.ApplyPolicy(ctx, appliedFromFile, req)
 	if err != nil {
-		return err
+		if last.sum == "" || (isTransient(err) && ctx.Err() == nil) {
+			return err
+		}
+		return cmp.Or(n.recordPolicyFile(last, now), err)
 	}
 	if applied.GetChanged() {
 		n.log.Info("applied the policy file", "policy", applied.GetRevision(), "policy_file", n.cfg.PolicyFile)
 	}
-	return n.recordPolicyFile(sum, applied.GetRevision())
+	return n.recordPolicyFile(reading{now.sum, applied.GetRevision()})
 }
 
 // lastRevisionWith returns the latest revision that has the policy, or 0.
@@ -151,24 +168,31 @@ func policySum(p *admitv1.Policy) string {
 
 func checksum(data []byte) string { return fmt.Sprintf("%x", sha256.Sum256(data)) }
 
-// readPolicyRecord returns an empty sum if the node has never read policy_file.
-func (n *Node) readPolicyRecord() (sum string, revision int64, err error) {
+// readPolicyRecord returns the lines of policyRecordFile. A missing line has an empty sum.
+func (n *Node) readPolicyRecord() (last, failed reading, err error) {
 	path := filepath.Join(n.cfg.Data, policyRecordFile)
 	record, err := os.ReadFile(path)
 	if errors.Is(err, fs.ErrNotExist) {
-		return "", 0, nil
+		return last, failed, nil
 	}
+	lines := bytes.NewBuffer(record)
 	if err == nil {
-		_, err = fmt.Sscanf(string(record), policyRecordFormat, &sum, &revision)
+		_, err = fmt.Fscanf(lines, policyRecordFormat, &last.sum, &last.revision)
+	}
+	if err == nil && lines.Len() > 0 {
+		_, err = fmt.Fscanf(lines, policyRecordFormat, &failed.sum, &failed.revision)
 	}
 	if err != nil {
-		return "", 0, fmt.Errorf("read %s: %w; delete it, and run admitctl policy apply", path, err)
+		return last, failed, fmt.Errorf("read %s: %w; delete it, and run admitctl policy apply", path, err)
 	}
-	return sum, revision, nil
+	return last, failed, nil
 }
 
-func (n *Node) recordPolicyFile(sum string, revision int64) error {
-	record := fmt.Sprintf(policyRecordFormat, sum, revision)
+func (n *Node) recordPolicyFile(lines ...reading) error {
+	var record string
+	for _, r := range lines {
+		record += fmt.Sprintf(policyRecordFormat, r.sum, r.revision)
+	}
 	if err := writePrivateFile(filepath.Join(n.cfg.Data, policyRecordFile), record); err != nil {
 		return fmt.Errorf("record the content of policy_file: %w", err)
 	}
