@@ -14,7 +14,7 @@ import (
 // Entry is a key of a descriptor with its value.
 type Entry struct {
 	Key, Value string
-	// Path means that Value is a result of FoldPath, and is compared with the folded form of a rule's pattern.
+	// Path means that Value is a decoded path. Both it and a rule's pattern are folded (see FoldPath), unless the rule is unlimited.
 	Path bool
 	// Exact means that Value is no path, even if Key is PathKey.
 	Exact bool
@@ -111,10 +111,10 @@ func joined(texts []string) string {
 // Match returns the first rule that matches the descriptor, or nil.
 func (r *Rules) Match(d []Entry) (found *Rule) {
 	if len(r.groups) > 0 {
-		found = first(r.groups, sorted(withFoldedPath(d)))
+		found = first(r.groups, sorted(d), true)
 	}
 	if len(r.ordered) > 0 {
-		if rule := first(r.ordered, d); rule != nil && (found == nil || rule.place < found.place) {
+		if rule := first(r.ordered, d, false); rule != nil && (found == nil || rule.place < found.place) {
 			return rule
 		}
 	}
@@ -161,22 +161,28 @@ func split(d []Entry) (keys, values []string) {
 	return keys, values
 }
 
-// first returns the first rule whose patterns match the entries one by one, or nil.
-func first(groups map[string]*group, d []Entry) *Rule {
+// first returns the first rule whose patterns match the entries one by one, or nil. byKey is as for withFoldedPaths.
+// An unlimited rule exempts only the spelling that it names: the application may serve /HEALTHZ from another route.
+func first(groups map[string]*group, d []Entry, byKey bool) *Rule {
 	keys, values := split(d)
 	g := groups[joined(keys)]
 	if g == nil {
 		return nil
 	}
 	found, candidates := g.exact[joined(values)], g.open
-	if slices.ContainsFunc(d, func(e Entry) bool { return e.Path }) {
+	folded := withFoldedPaths(d, byKey)
+	if slices.ContainsFunc(folded, func(e Entry) bool { return e.Path }) {
 		found, candidates = nil, g.all
 	}
 	for _, rule := range candidates {
 		if found != nil && found.place < rule.place {
 			break
 		}
-		if slices.EqualFunc(rule.patterns, d, pattern.matches) {
+		entries, matches := folded, pattern.matches
+		if rule.Unlimited {
+			entries, matches = d, pattern.matchesExactly
+		}
+		if slices.EqualFunc(rule.patterns, entries, matches) {
 			return rule
 		}
 	}
@@ -185,9 +191,7 @@ func first(groups map[string]*group, d []Entry) *Rule {
 
 // Part returns the charge for a matching descriptor with the given number of hits.
 func (r *Rule) Part(d []Entry, hits int64) admission.TakePart {
-	if len(r.Entries) == 0 {
-		d = withFoldedPath(d)
-	}
+	d = withFoldedPaths(d, len(r.Entries) == 0)
 	part := admission.TakePart{Category: r.Category, Buckets: r.Buckets, Tokens: hits, Shadow: r.Shadow}
 	if r.owned || r.Tenant != "" {
 		part.Tenant = r.tenant(d)

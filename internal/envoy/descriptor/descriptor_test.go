@@ -84,6 +84,7 @@ func TestPathsFoldUnlessARuleUsesEntries(t *testing.T) {
 		admission.EnvoyRule{Name: "login", Match: match{"path": "/Login"}},
 		admission.EnvoyRule{Name: "api", Match: match{"path": "/api/*"}},
 		admission.EnvoyRule{Name: "other", Match: match{"url": "/login"}},
+		admission.EnvoyRule{Name: "escaped", Match: match{"path": "/caf%C3%A9%2A"}},
 	))
 	for _, c := range []struct{ key, value, want string }{
 		{"path", "/login", "login"},
@@ -93,6 +94,13 @@ func TestPathsFoldUnlessARuleUsesEntries(t *testing.T) {
 		{"path", "/Export/A", "imported//Export/A"},
 		{"path", "/export/a", ""},
 		{"url", "/LOGIN", ""},
+		{"path", "/api/a%3AsignIn", "api//api/a:signin"},
+		{"path", "/%4Cogin;%zz%2F", "login"},
+		{"path", "/api%2Fa", ""},
+		{"path", "/%256cogin", ""},
+		{"path", "/CAF%c3%89*", "escaped"},
+		{"path", "/caf%C3%A9s", ""},
+		{"path", "/%45xport", ""},
 	} {
 		got := ""
 		if r := rules.Match(d(c.key, c.value)); r != nil {
@@ -100,6 +108,25 @@ func TestPathsFoldUnlessARuleUsesEntries(t *testing.T) {
 		}
 		if got != c.want {
 			t.Errorf("%s=%s is charged to %q, want %q", c.key, c.value, got, c.want)
+		}
+	}
+}
+
+func TestAnUnlimitedRuleMatchesOnlyItsOwnSpelling(t *testing.T) {
+	rules := descriptor.Compile(&admission.PoolPolicy{Envoy: []admission.EnvoyRule{
+		{Name: "health", Match: match{"path": "/healthz"}, Unlimited: true},
+		{Name: "files", Match: match{"path": "/Users/*"}, Unlimited: true},
+		{Name: "signup", Match: match{"path": "/users"}},
+		{Name: "rest", Match: match{"path": "*"}},
+	}})
+	for path, want := range map[string]string{
+		"/healthz": "health", "/HEALTHZ": "rest", "/healthz/": "rest", "/healthz;1": "rest",
+		"/Users/A": "files", "/users/a": "rest", "/Users": "signup",
+	} {
+		for _, forwardAuth := range []bool{false, true} {
+			if got := rules.Match([]descriptor.Entry{{Key: "path", Value: path, Path: forwardAuth}}).Name; got != want {
+				t.Errorf("%s (forward auth: %t) is for rule %q, want %q", path, forwardAuth, got, want)
+			}
 		}
 	}
 }
@@ -214,7 +241,7 @@ func TestPathsAreFoldedInValuesAndPatterns(t *testing.T) {
 		"":               {"/apix", "/login/a", "/m/chat"},
 	} {
 		for _, path := range paths {
-			entries, got := []descriptor.Entry{{Key: "p", Value: descriptor.FoldPath(path), Path: true}}, ""
+			entries, got := []descriptor.Entry{{Key: "p", Value: path, Path: true}}, ""
 			if r := rules.Match(entries); r != nil {
 				got = r.Part(entries, 1).Tenant
 			}

@@ -1,6 +1,7 @@
 package descriptor
 
 import (
+	"net/url"
 	"regexp"
 	"slices"
 	"strings"
@@ -9,19 +10,36 @@ import (
 // separator matches the end of a path segment: its ";parameters", if any, and the slashes after it.
 var separator = regexp.MustCompile(`(?:(?:;[^/]*)?/)+|;[^/]*$`)
 
+var escape = regexp.MustCompile(`%[[:xdigit:]]{2}`)
+
 // PathKey is the descriptor key whose value is a path, in rules that use match. Envoy does not say what a value is.
 // Rules that use entries compare it exactly, as envoyproxy/ratelimit does.
 const PathKey = "path"
 
-// withFoldedPath returns the descriptor with the value of PathKey folded.
-func withFoldedPath(d []Entry) []Entry {
-	i := slices.IndexFunc(d, func(e Entry) bool { return e.Key == PathKey && !e.Path && !e.Exact })
-	if i < 0 {
-		return d
+// withFoldedPaths returns the descriptor with its paths folded. byKey makes Envoy's value of PathKey a path too.
+func withFoldedPaths(d []Entry, byKey bool) []Entry {
+	folded := slices.Clone(d)
+	for i, e := range d {
+		if e.Path {
+			folded[i].Value = FoldPath(e.Value)
+		} else if byKey && e.Key == PathKey && !e.Exact {
+			folded[i].Value, folded[i].Path = FoldPath(DecodePath(e.Value)), true
+		}
 	}
-	d = slices.Clone(d)
-	d[i].Value, d[i].Path = FoldPath(d[i].Value), true
-	return d
+	return folded
+}
+
+// DecodePath decodes the percent escapes of a path. It leaves invalid ones, and %2F, which is not a separator.
+func DecodePath(path string) string {
+	if !strings.Contains(path, "%") {
+		return path
+	}
+	return escape.ReplaceAllStringFunc(path, func(code string) string {
+		if text, _ := url.PathUnescape(code); text != "/" { // the code is valid
+			return text
+		}
+		return code
+	})
 }
 
 // FoldPath reduces the spellings that applications serve as one route to one: it removes case, ";parameters" and a

@@ -14,7 +14,11 @@ type pattern struct {
 
 // newPattern compiles a rule's value. split cuts it at its wildcards.
 func newPattern(key, value string, split func(string) []string) pattern {
-	return pattern{key: key, texts: split(value), pathTexts: split(foldSegments(value))}
+	p := pattern{key: key, texts: split(value), pathTexts: split(foldSegments(value))}
+	for i, text := range p.pathTexts {
+		p.pathTexts[i] = foldSegments(DecodePath(text)) // after the split, so that %2A is no wildcard
+	}
+	return p
 }
 
 // splitPrefix splits a value of a rule's match, where only a final `*` is a wildcard.
@@ -34,9 +38,12 @@ func (p pattern) open() bool { return len(p.texts) > 1 }
 // marked as shared.
 func (p pattern) distinguishes() bool { return p.open() && !p.shared }
 
+func (p pattern) matchesExactly(e Entry) bool { return matchTexts(p.texts, e.Value) }
+
+// matches takes a result of withFoldedPaths.
 func (p pattern) matches(e Entry) bool {
 	if !e.Path {
-		return matchTexts(p.texts, e.Value)
+		return p.matchesExactly(e)
 	}
 	// A folded path also stands for its spelling with a trailing slash, so /api matches /api/*.
 	return matchTexts(p.pathTexts, e.Value) || (e.Value != "/" && matchTexts(p.pathTexts, e.Value+"/"))

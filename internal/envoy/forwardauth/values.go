@@ -7,6 +7,8 @@ import (
 	"net/url"
 	"regexp"
 	"strings"
+
+	"github.com/admitd/admit/internal/envoy/descriptor"
 )
 
 // HeaderError reports a header that is missing, repeated or invalid. The gateway's client may have caused it.
@@ -64,9 +66,8 @@ func normalizePath(target string) (string, error) {
 	if end := strings.IndexAny(target, "?#"); end >= 0 {
 		target = target[:end]
 	}
-	path, err := url.PathUnescape(target)
-	escapedSlash := strings.Count(path, "/") != strings.Count(target, "/")
-	if err != nil || escapedSlash || !strings.HasPrefix(path, "/") || ambiguousPath.MatchString(path) {
+	path := descriptor.DecodePath(target)
+	if full, err := url.PathUnescape(target); err != nil || full != path || !strings.HasPrefix(path, "/") || ambiguousPath.MatchString(path) {
 		return "", fmt.Errorf("path %.100q is ambiguous; start it with a slash, and remove dot segments, backslashes, %%2F and invalid escapes", target)
 	}
 	return repeatedSlashes.ReplaceAllString(path, "/"), nil

@@ -100,9 +100,6 @@ func readDescriptor(d *ratelimitcommonv3.RateLimitDescriptor, addend uint32) ask
 	}
 	for _, e := range d.GetEntries() {
 		entry := descriptor.Entry{Key: e.GetKey(), Value: e.GetValue(), Path: forwardauth.HasPath(e), Exact: forwardauth.IsExact(e)}
-		if entry.Path {
-			entry.Value = descriptor.FoldPath(entry.Value)
-		}
 		a.entries = append(a.entries, entry)
 	}
 	return a

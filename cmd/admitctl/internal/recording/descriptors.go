@@ -99,9 +99,6 @@ func (r *fileReader) parseEntries() (valid bool) {
 		if r.format.envoy {
 			r.doubtAsEnvoy(f, c, value)
 		}
-		if f.entry.IsPath() {
-			value = descriptor.FoldPath(value)
-		}
 		r.row.entries[i] = shortened(value)
 	}
 	if len(r.fields.entries) > 0 && r.table.column("status").value == "401" {
