@@ -33,41 +33,32 @@ type budgetTurn struct {
 	// leaveLine leaves the budget's local queue (see lines). It is set while the call asks for all that is left of
 	// a budget.
 	leaveLine func()
-	// leaveWarmUp is set while the call is first in the line of awaitWarmUp.
-	leaveWarmUp func()
+	// input predicts the call's unseen input. It is nil if no budget counts that.
+	input *inputClaim
 }
 
 // bill returns the call's bill with the unseen input that the tenant's calls so far predict.
-func (t *budgetTurn) bill() *billing.Bill { return t.plan.bill.Assuming(t.unseen()) }
+func (t *budgetTurn) bill() *billing.Bill { return t.plan.bill.Assuming(t.input.predict()) }
 
-func (t *budgetTurn) unseen() provider.Unseen {
-	if !t.predictsInput() {
-		return provider.Unseen{}
+// claimInput opens the call in its tenant's history, before it first asks for a permit.
+func (t *budgetTurn) claimInput() {
+	if t.input == nil && t.call.api.Kind == provider.Counted && len(t.plan.limits.meters.Budgets) > 0 {
+		t.input = t.call.route.pool.unseen.claim(historyID{t.call.caller.tenant, t.plan.scope.Model, t.plan.category, t.call.api.Background})
 	}
-	return t.call.route.pool.unseen.predict(t.call.caller.tenant, t.plan.scope.Model)
 }
 
-func (t *budgetTurn) predictsInput() bool {
-	return t.call.api.Kind == provider.Counted && len(t.plan.limits.meters.Budgets) > 0
+// waitsForWindow reports whether the call reserves the model's input limit, and so must not queue in the cluster. A
+// request keeps its amount there, so a burst would run a few at a time, and hold up the tenant's calls behind it.
+func (t *budgetTurn) waitsForWindow() bool {
+	return t.call.waitLeft() > 0 && t.input.predict().Unbounded && !maps.Equal(t.bill().Reservation(t.target), t.plan.bill.Reservation(t.target))
 }
 
-// awaitWarmUp lets the calls that reserve a part of the model's input limit ask the cluster one at a time. A request in
-// the cluster's queue keeps its amount, so a whole burst would otherwise reserve the full limit, and run a few at a time.
-func (t *budgetTurn) awaitWarmUp(ctx context.Context) {
-	warmsUp := func() bool {
-		return t.unseen().LimitDivisor > 0 && !maps.Equal(t.bill().Reservation(t.target), t.plan.bill.Reservation(t.target))
-	}
-	if t.reserved != nil || !warmsUp() {
-		return
-	}
-	id := lineID{tenant: t.call.caller.tenant, category: t.plan.category, model: t.plan.scope.Model}
-	for _, b := range t.plan.policy.buckets { // a call that waits for a KEY bucket must not delay other values
-		id.key += t.call.keys.Map()[b.GetKey()] + "\x00"
-	}
-	t.leaveWarmUp = t.call.route.pool.lines.join(ctx, id, true, t.call.waitLeft())
-	if !warmsUp() {
-		t.end()
-	}
+func (t *budgetTurn) awaitWindow(ctx context.Context) {
+	t.end()
+	t.reserved = nil
+	ctx, cancel := context.WithTimeout(ctx, t.call.waitLeft())
+	defer cancel()
+	t.input.awaitWindow(ctx)
 }
 
 func (t *budgetTurn) reservation() billing.Costs {
@@ -200,15 +191,11 @@ func (t *budgetTurn) joinLine(ctx context.Context, b *admitv1.Bucket, lane int, 
 	return t.call.route.pool.lines.join(ctx, id, open, t.call.waitLeft())
 }
 
-// end leaves the local queues (see lines), so that the next call can ask. If this call
-// was in one and asks again, it starts from its full reservation.
+// end leaves the budget's local queue (see lines), so that the next call can ask for what is left. If this call
+// was in that queue and asks again, it starts from its full reservation.
 func (t *budgetTurn) end() {
 	if t.leaveLine != nil {
 		t.leaveLine()
 		t.leaveLine, t.reserved = nil, nil
-	}
-	if t.leaveWarmUp != nil {
-		t.leaveWarmUp()
-		t.leaveWarmUp, t.reserved = nil, nil
 	}
 }

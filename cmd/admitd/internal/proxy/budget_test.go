@@ -95,7 +95,7 @@ func gatedBudget(t *testing.T) (*rig, chan struct{}, chan string) {
 		}
 		generating(1)(w, req)
 	})).start("provider: openai\ncategory_header: X-Category" + prices)
-	r.warmUp(completions)
+	r.warmUp(completions, 8)
 	return r, gate, order
 }
 
@@ -179,7 +179,7 @@ func TestACallWithoutMaxTokensReservesItsModelsLimit(t *testing.T) {
 			}
 			generating(1)(w, req)
 		})).start("provider: openai\n" + settings)
-		r.warmUp("/v1/responses")
+		r.warmUp("/v1/responses", 8)
 		var callers sync.WaitGroup
 		for range 8 {
 			callers.Go(func() { r.want(r.post("a", "/v1/responses", asking(0)), http.StatusOK, "") })

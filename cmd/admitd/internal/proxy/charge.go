@@ -73,8 +73,8 @@ func (x *exchange) settle(p *client.Permit, a *attempt, r provider.Report) {
 	if x.api.Kind == provider.Counted {
 		r.Usage = a.to.cacheHits.apply(x.caller.tenant, x.plan.scope.Model, r)
 	}
-	if x.turn.predictsInput() {
-		x.route.pool.unseen.record(x.caller.tenant, x.plan.scope.Model, x.api.UnseenIn(r.Total()))
+	if x.turn.input != nil {
+		x.turn.input.record(x.api.UnseenIn(r.Total()))
 	}
 	charge := x.plan.bill.Charge(a.to.index, r)
 	r.Estimated = charge.Estimated

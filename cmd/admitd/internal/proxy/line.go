@@ -21,8 +21,6 @@ type lineID struct {
 	// target. See exchange.pricedOut.
 	places   *route
 	category string
-	// model and category are set instead of bucket for budgetTurn.awaitWarmUp.
-	model string
 }
 
 type line struct {

@@ -34,7 +34,7 @@ func TestABudgetOf50RunsThirtyAgentCallsAtOnce(t *testing.T) {
 			send(w, "data: {"+usage+"}\n\n")
 		}
 	})).start("provider: anthropic\nprices: {big: {input: 5, output: 25, cache_read: 0.5, cache_write: 6.25, tiers: {fast: 6}}}")
-	r.warmUp("/v1/messages")
+	r.warmUp("/v1/messages", 33)
 	before := r.budget("a").GetSpent()
 	turn := `{"model": "big", "max_tokens": 32000, "stream": true, "system": [{"cache_control": {"type": "ephemeral"}, "text": "` + strings.Repeat("word", 100_000) + `"}]}`
 	var callers sync.WaitGroup

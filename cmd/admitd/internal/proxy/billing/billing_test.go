@@ -191,11 +191,11 @@ func TestABudgetReservesUnseenInput(t *testing.T) {
 		reported, want, lowered int64
 	}{
 		{provider.Unseen{}, 90, shown, 90},
-		{provider.Unseen{LimitDivisor: 1}, shown, 200_000, 200_000},
-		{provider.Unseen{LimitDivisor: 4, Tokens: 8000}, shown, 50_000, 50_000},
+		{provider.Unseen{Unbounded: true}, shown, 200_000, 200_000},
+		{provider.Unseen{Unbounded: true, Tokens: 8000}, shown, 200_000, 200_000},
 		{provider.Unseen{Tokens: 8000}, 90, shown + 10_000, 90 + 10_000},
 		{provider.Unseen{Tokens: 8000}, 7000, shown + 10_000, shown + 10_000},
-		{provider.Unseen{LimitDivisor: 1, Tokens: 400_000}, shown, shown + 500_000, shown + 500_000}, // a tool loop reads its prompt many times
+		{provider.Unseen{Unbounded: true, Tokens: 400_000}, shown, shown + 500_000, shown + 500_000}, // a tool loop reads its prompt many times
 	} {
 		bill := billFor(t, call, `, "max_input_tokens": 200000`, Target{}).Assuming(c.unseen)
 		got, lowered := bill.Reservation(0)[llm.MeterMoney], bill.Lowered(0, provider.Usage{provider.Input: c.reported})[llm.MeterMoney]

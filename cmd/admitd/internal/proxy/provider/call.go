@@ -79,8 +79,8 @@ type Limits struct{ Input, Output int64 }
 type Unseen struct {
 	// Tokens are added to the estimate, with InputMargin.
 	Tokens int64
-	// LimitDivisor, unless 0, raises the input to at least the model's limit divided by it.
-	LimitDivisor int64
+	// Unbounded raises the input to at least the model's limit.
+	Unbounded bool
 }
 
 // UnseenIn returns the input in a usage that exceeds the estimate plus InputMargin.
@@ -90,8 +90,8 @@ func (c *Call) UnseenIn(u Usage) int64 { return max(u.AllInput()-c.mostInput, 0)
 // in the most expensive units that the request asks for.
 func (c *Call) Most(model Limits, unseen Unseen) (most Usage) {
 	most[c.input] = c.mostInput + unseen.Tokens + unseen.Tokens*InputMargin/100
-	if unseen.LimitDivisor > 0 {
-		most[c.input] = max(most[c.input], model.Input/unseen.LimitDivisor)
+	if unseen.Unbounded {
+		most[c.input] = max(most[c.input], model.Input)
 	}
 	most[c.output] += min(cmp.Or(c.maxTokens, model.Output)*c.Choices, maxCount) * c.prompts
 	return most
