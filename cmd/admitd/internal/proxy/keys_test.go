@@ -44,7 +44,7 @@ func TestALimitThatCannotCountDoesNotStart(t *testing.T) {
 		{ofGPT, "category_header: X-Category", "never sends"},
 		{ofGPT, "provider: openai\ncategory_header: X-Category\ncategories: [{category: chat}]", ""},
 		{ofGPT, "provider: openai\ncategories: [{model: gpt-*, category: chat}]", ""},
-		{ofGPT, "provider: openai\ncategories: [{LLM, path: /v1/embeddings, category: chat}]", "never sends"},
+		{ofGPT, "provider: openai\ncategories: [{path: /v1/embeddings, category: chat}]", "never sends"},
 		{ofGPT, "provider: openai\ncategories: [{header: X-Big, category: gpt-4o}, {category: chat}]", "never sends"},
 		{ofGPT, "routes: [{LLM, models: [gpt-*], " + keys + "}, {LLM, models: [llama*]}, {LLM}]", ""},
 		{ofGPT, "routes: [{LLM, models: [gpt-4o], " + keys + "}, {LLM}]", "never sends"}, // gpt-4o-mini

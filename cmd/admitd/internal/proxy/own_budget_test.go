@@ -122,7 +122,7 @@ func TestTheBudgetPathShowsOnlyWhatIsTheCallers(t *testing.T) {
 	r.startWith(fmt.Sprintf(`keys_file: %s
 routes:
 - {path: /, target: '%[2]s', pool: p, keys: [{name: caller, caller: true}, {name: user, header: X-User}]}
-- {path: /again, target: '%[2]s', pool: p, keys: [{name: caller, caller: true}]}
+- {path: /again, target: '%[2]s', pool: p, keys: [{name: caller, caller: true}, {name: user, header: X-User}]}
 - {path: /z, target: '%[2]s', pool: q}`, r.file("keys", keys), r.target.URL))
 	if got := r.do(http.MethodGet, budgetPath, "", "Api-Key: all", "X-User: u2"); strings.Contains(got.body, "named") {
 		t.Errorf("a header chose whose budget to show: %s", got.body)
