@@ -6,7 +6,7 @@ import (
 )
 
 // These functions keep the behaviour of feature level 1, so that its logs replay to the same results. Each
-// legacy function is called when a rule of feature_level.go does not apply.
+// legacy function is called when a rule of feature_rule.go does not apply.
 
 // legacyThrottle is throttle without throttleAllBuckets.
 func (s *State) legacyThrottle(p *permitRow, op *Release) *Error {
