@@ -948,7 +948,9 @@ type ListEntriesRequest struct {
 	// Match key_prefix as the whole key.
 	ExactKey bool `protobuf:"varint,10,opt,name=exact_key,json=exactKey,proto3" json:"exact_key,omitempty"`
 	// Return only queued jobs that wait for a retry after a failure or a 429.
-	Retrying      bool `protobuf:"varint,11,opt,name=retrying,proto3" json:"retrying,omitempty"`
+	Retrying bool `protobuf:"varint,11,opt,name=retrying,proto3" json:"retrying,omitempty"`
+	// Return only retrying jobs whose last failure had this code. Empty means all jobs.
+	FailureCode   string `protobuf:"bytes,12,opt,name=failure_code,json=failureCode,proto3" json:"failure_code,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1058,6 +1060,13 @@ func (x *ListEntriesRequest) GetRetrying() bool {
 		return x.Retrying
 	}
 	return false
+}
+
+func (x *ListEntriesRequest) GetFailureCode() string {
+	if x != nil {
+		return x.FailureCode
+	}
+	return ""
 }
 
 // ListEntriesResponse is one page of jobs.
@@ -2354,7 +2363,7 @@ const file_admit_v1_due_work_service_proto_rawDesc = "" +
 	"\bmade_due\x18\x01 \x01(\x03R\amadeDue\x12&\n" +
 	"\x0fnext_page_token\x18\x02 \x01(\tR\rnextPageToken\x12+\n" +
 	"\bexamples\x18\x03 \x03(\v2\x0f.admit.v1.EntryR\bexamples\x12/\n" +
-	"\adecided\x18\x04 \x01(\v2\x15.admit.v1.LogPositionR\adecided\"\xe5\x02\n" +
+	"\adecided\x18\x04 \x01(\v2\x15.admit.v1.LogPositionR\adecided\"\x88\x03\n" +
 	"\x12ListEntriesRequest\x12\x12\n" +
 	"\x04pool\x18\x01 \x01(\tR\x04pool\x12\x16\n" +
 	"\x06tenant\x18\x02 \x01(\tR\x06tenant\x12\x12\n" +
@@ -2370,7 +2379,8 @@ const file_admit_v1_due_work_service_proto_rawDesc = "" +
 	"key_prefix\x18\t \x01(\tR\tkeyPrefix\x12\x1b\n" +
 	"\texact_key\x18\n" +
 	" \x01(\bR\bexactKey\x12\x1a\n" +
-	"\bretrying\x18\v \x01(\bR\bretrying\"\xb2\x01\n" +
+	"\bretrying\x18\v \x01(\bR\bretrying\x12!\n" +
+	"\ffailure_code\x18\f \x01(\tR\vfailureCode\"\xb2\x01\n" +
 	"\x13ListEntriesResponse\x12)\n" +
 	"\aentries\x18\x01 \x03(\v2\x0f.admit.v1.EntryR\aentries\x12&\n" +
 	"\x0fnext_page_token\x18\x02 \x01(\tR\rnextPageToken\x12\x1b\n" +

@@ -2157,7 +2157,11 @@ type LaneHealth struct {
 	// `depth`.
 	Retrying int64 `protobuf:"varint,23,opt,name=retrying,proto3" json:"retrying,omitempty"`
 	// The time since the oldest of them was first due. Unset if there are none.
-	RetryingAge   *durationpb.Duration `protobuf:"bytes,24,opt,name=retrying_age,json=retryingAge,proto3" json:"retrying_age,omitempty"`
+	RetryingAge *durationpb.Duration `protobuf:"bytes,24,opt,name=retrying_age,json=retryingAge,proto3" json:"retrying_age,omitempty"`
+	// Those of the `retrying` jobs whose last attempt failed. The others got a 429.
+	Failed int64 `protobuf:"varint,25,opt,name=failed,proto3" json:"failed,omitempty"`
+	// Their commonest failure code, judged by 200 of them if there are more. Empty if they have none.
+	FailureCode   string `protobuf:"bytes,26,opt,name=failure_code,json=failureCode,proto3" json:"failure_code,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2295,6 +2299,20 @@ func (x *LaneHealth) GetRetryingAge() *durationpb.Duration {
 		return x.RetryingAge
 	}
 	return nil
+}
+
+func (x *LaneHealth) GetFailed() int64 {
+	if x != nil {
+		return x.Failed
+	}
+	return 0
+}
+
+func (x *LaneHealth) GetFailureCode() string {
+	if x != nil {
+		return x.FailureCode
+	}
+	return ""
 }
 
 // BucketHealth is the status of one bucket.
@@ -2687,7 +2705,7 @@ const file_admit_v1_status_service_proto_rawDesc = "" +
 	"\vLimitHealth\x12\x14\n" +
 	"\x05limit\x18\x01 \x01(\tR\x05limit\x12\x12\n" +
 	"\x04used\x18\x02 \x01(\x03R\x04used\x12\x1a\n" +
-	"\bcapacity\x18\x03 \x01(\x03R\bcapacity\"\x91\x04\n" +
+	"\bcapacity\x18\x03 \x01(\x03R\bcapacity\"\xcc\x04\n" +
 	"\n" +
 	"LaneHealth\x12\x12\n" +
 	"\x04lane\x18\x01 \x01(\tR\x04lane\x12\x14\n" +
@@ -2707,7 +2725,9 @@ const file_admit_v1_status_service_proto_rawDesc = "" +
 	"\frunning_jobs\x18\x15 \x01(\x03R\vrunningJobs\x12%\n" +
 	"\x0estartable_jobs\x18\x16 \x01(\x03R\rstartableJobs\x12\x1a\n" +
 	"\bretrying\x18\x17 \x01(\x03R\bretrying\x12<\n" +
-	"\fretrying_age\x18\x18 \x01(\v2\x19.google.protobuf.DurationR\vretryingAge\"\xf3\x03\n" +
+	"\fretrying_age\x18\x18 \x01(\v2\x19.google.protobuf.DurationR\vretryingAge\x12\x16\n" +
+	"\x06failed\x18\x19 \x01(\x03R\x06failed\x12!\n" +
+	"\ffailure_code\x18\x1a \x01(\tR\vfailureCode\"\xf3\x03\n" +
 	"\fBucketHealth\x12\x16\n" +
 	"\x06bucket\x18\x01 \x01(\tR\x06bucket\x12\x14\n" +
 	"\x05level\x18\x02 \x01(\x03R\x05level\x12\x1a\n" +

@@ -170,7 +170,7 @@ class RunEntriesNowResponse(_message.Message):
     def __init__(self, made_due: _Optional[int] = ..., next_page_token: _Optional[str] = ..., examples: _Optional[_Iterable[_Union[_entry_pb2.Entry, _Mapping]]] = ..., decided: _Optional[_Union[_log_position_pb2.LogPosition, _Mapping]] = ...) -> None: ...
 
 class ListEntriesRequest(_message.Message):
-    __slots__ = ("pool", "tenant", "lane", "due_before", "page_size", "page_token", "stale", "state", "key_prefix", "exact_key", "retrying")
+    __slots__ = ("pool", "tenant", "lane", "due_before", "page_size", "page_token", "stale", "state", "key_prefix", "exact_key", "retrying", "failure_code")
     POOL_FIELD_NUMBER: _ClassVar[int]
     TENANT_FIELD_NUMBER: _ClassVar[int]
     LANE_FIELD_NUMBER: _ClassVar[int]
@@ -182,6 +182,7 @@ class ListEntriesRequest(_message.Message):
     KEY_PREFIX_FIELD_NUMBER: _ClassVar[int]
     EXACT_KEY_FIELD_NUMBER: _ClassVar[int]
     RETRYING_FIELD_NUMBER: _ClassVar[int]
+    FAILURE_CODE_FIELD_NUMBER: _ClassVar[int]
     pool: str
     tenant: str
     lane: str
@@ -193,7 +194,8 @@ class ListEntriesRequest(_message.Message):
     key_prefix: str
     exact_key: bool
     retrying: bool
-    def __init__(self, pool: _Optional[str] = ..., tenant: _Optional[str] = ..., lane: _Optional[str] = ..., due_before: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., page_size: _Optional[int] = ..., page_token: _Optional[str] = ..., stale: _Optional[bool] = ..., state: _Optional[_Union[_entry_pb2.EntryState, str]] = ..., key_prefix: _Optional[str] = ..., exact_key: _Optional[bool] = ..., retrying: _Optional[bool] = ...) -> None: ...
+    failure_code: str
+    def __init__(self, pool: _Optional[str] = ..., tenant: _Optional[str] = ..., lane: _Optional[str] = ..., due_before: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., page_size: _Optional[int] = ..., page_token: _Optional[str] = ..., stale: _Optional[bool] = ..., state: _Optional[_Union[_entry_pb2.EntryState, str]] = ..., key_prefix: _Optional[str] = ..., exact_key: _Optional[bool] = ..., retrying: _Optional[bool] = ..., failure_code: _Optional[str] = ...) -> None: ...
 
 class ListEntriesResponse(_message.Message):
     __slots__ = ("entries", "next_page_token", "log_index", "age")

@@ -377,7 +377,7 @@ class LimitHealth(_message.Message):
     def __init__(self, limit: _Optional[str] = ..., used: _Optional[int] = ..., capacity: _Optional[int] = ...) -> None: ...
 
 class LaneHealth(_message.Message):
-    __slots__ = ("lane", "depth", "oldest_age", "active", "paused", "yielding", "waiting", "borrowed", "reclaim_wait", "reclaim_age", "draining", "running_jobs", "startable_jobs", "retrying", "retrying_age")
+    __slots__ = ("lane", "depth", "oldest_age", "active", "paused", "yielding", "waiting", "borrowed", "reclaim_wait", "reclaim_age", "draining", "running_jobs", "startable_jobs", "retrying", "retrying_age", "failed", "failure_code")
     LANE_FIELD_NUMBER: _ClassVar[int]
     DEPTH_FIELD_NUMBER: _ClassVar[int]
     OLDEST_AGE_FIELD_NUMBER: _ClassVar[int]
@@ -393,6 +393,8 @@ class LaneHealth(_message.Message):
     STARTABLE_JOBS_FIELD_NUMBER: _ClassVar[int]
     RETRYING_FIELD_NUMBER: _ClassVar[int]
     RETRYING_AGE_FIELD_NUMBER: _ClassVar[int]
+    FAILED_FIELD_NUMBER: _ClassVar[int]
+    FAILURE_CODE_FIELD_NUMBER: _ClassVar[int]
     lane: str
     depth: int
     oldest_age: _duration_pb2.Duration
@@ -408,7 +410,9 @@ class LaneHealth(_message.Message):
     startable_jobs: int
     retrying: int
     retrying_age: _duration_pb2.Duration
-    def __init__(self, lane: _Optional[str] = ..., depth: _Optional[int] = ..., oldest_age: _Optional[_Union[datetime.timedelta, _duration_pb2.Duration, _Mapping]] = ..., active: _Optional[int] = ..., paused: _Optional[bool] = ..., yielding: _Optional[bool] = ..., waiting: _Optional[int] = ..., borrowed: _Optional[int] = ..., reclaim_wait: _Optional[int] = ..., reclaim_age: _Optional[_Union[datetime.timedelta, _duration_pb2.Duration, _Mapping]] = ..., draining: _Optional[bool] = ..., running_jobs: _Optional[int] = ..., startable_jobs: _Optional[int] = ..., retrying: _Optional[int] = ..., retrying_age: _Optional[_Union[datetime.timedelta, _duration_pb2.Duration, _Mapping]] = ...) -> None: ...
+    failed: int
+    failure_code: str
+    def __init__(self, lane: _Optional[str] = ..., depth: _Optional[int] = ..., oldest_age: _Optional[_Union[datetime.timedelta, _duration_pb2.Duration, _Mapping]] = ..., active: _Optional[int] = ..., paused: _Optional[bool] = ..., yielding: _Optional[bool] = ..., waiting: _Optional[int] = ..., borrowed: _Optional[int] = ..., reclaim_wait: _Optional[int] = ..., reclaim_age: _Optional[_Union[datetime.timedelta, _duration_pb2.Duration, _Mapping]] = ..., draining: _Optional[bool] = ..., running_jobs: _Optional[int] = ..., startable_jobs: _Optional[int] = ..., retrying: _Optional[int] = ..., retrying_age: _Optional[_Union[datetime.timedelta, _duration_pb2.Duration, _Mapping]] = ..., failed: _Optional[int] = ..., failure_code: _Optional[str] = ...) -> None: ...
 
 class BucketHealth(_message.Message):
     __slots__ = ("bucket", "level", "capacity", "paused", "paused_for", "lent", "blocked", "concurrent", "adaptive", "money", "resets_at", "window", "billing_period")
