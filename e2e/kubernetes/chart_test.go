@@ -42,6 +42,7 @@ func TestChart(t *testing.T) {
 	o.step("install", install)
 	o.step("rollout", func(o operator) { o.underLoad(func() { rollOut(o) }) })
 	o.step("one pod down", func(o operator) { o.underLoad(func() { changeWithAPodDown(o, k) }) })
+	o.step("policy", applyOnlyAChangedPolicy)
 	o.step("failed rollout", func(o operator) { o.underLoad(func() { repairAFailedRollout(o) }) })
 	o.step("three five three", func(o operator) { o.underLoad(func() { scale(o) }) })
 	o.step("restore", func(o operator) {
@@ -105,6 +106,23 @@ func changeWithAPodDown(o operator, k *kubelet) {
 	}
 	k.hold("admit-0", false)
 	o.awaitVoters(3)
+}
+
+func applyOnlyAChangedPolicy(o operator) {
+	const pending = "kubectl -n prod get configmap admit-policy-pending"
+	o.fails(pending, "NotFound")
+	must(o.t, writeFile(filepath.Join(o.dir, "by-hand.yaml"), policy(31)))
+	o.run("admitctl policy apply by-hand.yaml")
+	o.run(upgrade + "--set-file policy.content=policy.yaml; admitctl policy get | grep 'max_active: 31'")
+
+	o.t.Log("a change whose Job did not succeed is tried again")
+	must(o.t, writeFile(filepath.Join(o.dir, "invalid.yaml"), policy(-1)))
+	for range 2 {
+		o.fails(upgrade+"--set-file policy.content=invalid.yaml --timeout 10s", "post-upgrade")
+		o.run(pending)
+	}
+	o.run(upgrade + "--set-file policy.content=policy.yaml; admitctl policy get | grep 'max_active: 30'")
+	o.fails(pending, "NotFound")
 }
 
 func repairAFailedRollout(o operator) {
