@@ -205,6 +205,7 @@ func (c *census) checkGroups() {
 		}
 	}
 	c.equal("lagging groups", c.due.laggingGroups.Len(), lagging)
+	c.checkGroupProgress()
 	tenants, pools := map[*tenant]int{}, map[*pool]int64{}
 	collection.Scan(c.due.pausedGroups, func(g pausedGroup) bool {
 		tenants[g.tenant]++
@@ -218,5 +219,33 @@ func (c *census) checkGroups() {
 			c.equal("tenant "+t.id+" paused groups", t.pausedGroups, tenants[t])
 			c.equal("tenant "+t.id+" paused groups in the pool's count", p.pausedGroups.Held(t.id), int64(tenants[t]))
 		}
+	}
+}
+
+// checkGroupProgress recounts each group's jobs by state.
+func (c *census) checkGroupProgress() {
+	counted := map[groupKey]GroupProgress{}
+	collection.Scan(c.due.jobs, func(i jobItem) bool {
+		key := groupKey{i.row.flow().tenant, i.row.queue.group}
+		if key.name == "" {
+			return true
+		}
+		g := counted[key]
+		switch i.row.state {
+		case jobQueued:
+			g.Queued++
+		case jobClaimed:
+			g.Running++
+		case jobDead:
+			g.Dead++
+		}
+		counted[key] = g
+		return true
+	})
+	c.equal("groups with jobs", c.due.groupTallies.Len(), len(counted))
+	for key, want := range counted {
+		want.Name = key.name
+		_, want.Paused = c.due.pausedGroups.Get(pausedGroup(key))
+		c.equal("group "+key.name+" progress", c.due.progress(key.tenant, key.name), want)
 	}
 }

@@ -22,13 +22,15 @@ func deadKeyLess(a, b deadKey) bool { return a.seq < b.seq }
 
 // indexDead adds a dead letter to its pool's indexes, or removes it. A dead letter that blocks later ordered
 // jobs never expires, because they would then run without it.
-func (e *dueJob) indexDead(add bool) {
+func (x *dueIndex) indexDead(e *dueJob, add bool) {
 	p := e.flow().tenant.pool
 	setOrDelete(p.deadLetters, deadKey{e.seq, e}, add)
 	if add {
 		e.flow().tenant.chargeJobs(lastQueueBytes)
+		x.tally(e, 0, 1)
 	} else {
 		e.flow().tenant.chargeJobs(-lastQueueBytes)
+		x.tally(e, 0, -1)
 	}
 	if !e.stopsOrder() {
 		setOrDelete(p.expiringDead, deadKey{e.seq, e}, add)
@@ -54,7 +56,7 @@ func (s *State) deadLetter(e *dueJob, at Wall) {
 		s.due.dieInOrder(e)
 		s.markDead(e)
 		e.joinOrder()
-		e.indexDead(true)
+		s.due.indexDead(e, true)
 		s.keepOneDeadLetter(e)
 		return
 	}
@@ -166,7 +168,7 @@ func (s *State) redrive(op *Redrive) *DeadResult {
 
 // revive queues a dead letter with a new due time.
 func (x *dueIndex) revive(e *dueJob, due Wall) {
-	e.indexDead(false)
+	x.indexDead(e, false)
 	next := *e.extra
 	next.redriven, next.sentBack, next.firstDue = true, false, e.firstDue()
 	next.diedAt, next.deadSince, next.orderSeq, next.named, next.delay = 0, 0, 0, 0, 0

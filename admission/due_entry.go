@@ -22,6 +22,8 @@ type dueIndex struct {
 	// grouped has the named groups that have queued jobs.
 	grouped      collection.Map[groupKey, *group]
 	pausedGroups collection.Tree[pausedGroup]
+	// groupTallies has the named groups that have jobs in any state.
+	groupTallies collection.Tree[groupTally]
 	// laggingGroups names the groups whose pause or resume is unfinished.
 	laggingGroups collection.Tree[pausedGroup]
 	// cancelledRuns counts the live cancelled claims of each key that has any.
@@ -36,7 +38,7 @@ func newDueIndex(c *counters, fair *scheduler) dueIndex {
 		counters: c, fair: fair, jobs: collection.NewTree(jobLess),
 		queued: collection.NewTree(queueKeyLess), delayed: collection.NewTree(queueKeyLess),
 		dueQueues: collection.NewTree(queueLess), pausedGroups: collection.NewTree(pausedGroupLess),
-		laggingGroups: collection.NewTree(pausedGroupLess),
+		laggingGroups: collection.NewTree(pausedGroupLess), groupTallies: collection.NewTree(groupTallyLess),
 	}
 }
 
@@ -157,10 +159,11 @@ func (x *dueIndex) insertJob(e *dueJob) {
 	}
 	e.countKeyed(1)
 	e.countOccurrence(1)
+	x.tally(e, 1, 0)
 	e.joinOrder()
 	p.categoryUse[e.category]++
 	if e.state == jobDead {
-		e.indexDead(true)
+		x.indexDead(e, true)
 	}
 }
 
@@ -175,6 +178,7 @@ func (s *State) removeJob(e *dueJob) {
 func (s *State) dropJob(e *dueJob) {
 	e.countKeyed(-1)
 	e.countOccurrence(-1)
+	s.due.tally(e, -1, 0)
 	s.due.jobs.Delete(e.item())
 	f := e.flow()
 	p := f.tenant.pool
@@ -194,7 +198,7 @@ func (s *State) dropJob(e *dueJob) {
 		delete(p.categoryUse, e.category)
 	}
 	if e.state == jobDead {
-		e.indexDead(false)
+		s.due.indexDead(e, false)
 	}
 	s.noteIdle(f.tenant)
 }

@@ -65,6 +65,33 @@ func pausedGroupLess(a, b pausedGroup) bool {
 	return a.name < b.name
 }
 
+// groupTally counts a group's jobs in all states, and the dead letters among them. With group.queued, that gives the
+// running ones. No decision reads it, and a restore rebuilds it. The memory account charges it with the queue that each
+// job is in or keeps (queueBytes, lastQueueBytes).
+type groupTally struct {
+	tenant     uint64
+	name       string
+	jobs, dead int64
+}
+
+func groupTallyLess(a, b groupTally) bool {
+	if a.tenant != b.tenant {
+		return a.tenant < b.tenant
+	}
+	return a.name < b.name
+}
+
+// tally adds to the counts of the job's group, if it has one.
+func (x *dueIndex) tally(e *dueJob, jobs, dead int64) {
+	if e.queue.group == "" {
+		return
+	}
+	g := groupTally{tenant: e.flow().tenant.num, name: e.queue.group}
+	was, _ := x.groupTallies.Get(g)
+	g.jobs, g.dead = was.jobs+jobs, was.dead+dead
+	setOrDelete(x.groupTallies, g, g.jobs != 0 || g.dead != 0)
+}
+
 // groupPaused reports whether the tenant's group is paused.
 func (x *dueIndex) groupPaused(t *tenant, name string) bool {
 	if t.pausedGroups == 0 {

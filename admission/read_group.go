@@ -6,8 +6,59 @@ import (
 	"github.com/admitd/admit/admission/internal/collection"
 )
 
-// This file has the reads about paused groups. Their cost depends on the number of paused groups, which
-// limits.paused_groups bounds, and not on their jobs.
+// This file has the reads about groups. Their cost depends on the size of the page, or on the number of paused groups,
+// which limits.paused_groups bounds. It does not depend on the jobs.
+
+// GroupProgress counts a group's jobs by state.
+type GroupProgress struct {
+	Name                  string
+	Queued, Running, Dead int64
+	Paused                bool
+}
+
+// GetGroup returns the progress of a tenant's group, which need not have jobs.
+func (s *State) GetGroup(pool, tenant, name string) (GroupProgress, *Error) {
+	p := s.pools.byName(pool)
+	if p == nil {
+		return GroupProgress{}, s.moves.notServed(pool)
+	}
+	t := p.tenants.Get(tenant)
+	if t == nil {
+		return GroupProgress{Name: name}, nil
+	}
+	return s.due.progress(t, name), nil
+}
+
+// ListGroups returns up to limit of the tenant's groups that have jobs, in order of name, after the given one.
+func (s *State) ListGroups(pool, tenant, after string, limit int) ([]GroupProgress, *Error) {
+	p := s.pools.byName(pool)
+	if p == nil {
+		return nil, s.moves.notServed(pool)
+	}
+	t := p.tenants.Get(tenant)
+	if t == nil {
+		return nil, nil
+	}
+	var list []GroupProgress
+	collection.Ascend(s.due.groupTallies, groupTally{tenant: t.num, name: after + "\x00"}, func(g groupTally) bool {
+		if len(list) >= limit || g.tenant != t.num {
+			return false
+		}
+		list = append(list, s.due.progress(t, g.name))
+		return true
+	})
+	return list, nil
+}
+
+func (x *dueIndex) progress(t *tenant, name string) GroupProgress {
+	all, _ := x.groupTallies.Get(groupTally{tenant: t.num, name: name})
+	row := GroupProgress{Name: name, Dead: all.dead, Paused: x.groupPaused(t, name)}
+	if g := x.grouped.Get(groupKey{t, name}); g != nil {
+		row.Queued = g.queued
+	}
+	row.Running = all.jobs - row.Queued - row.Dead
+	return row
+}
 
 // PausedGroup is the public view of a paused group.
 type PausedGroup struct {

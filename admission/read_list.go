@@ -16,6 +16,7 @@ type ListFilter struct {
 	Pool   string
 	Tenant string
 	Lane   string
+	Group  string
 	// DueBefore selects the jobs that are due before this time. 0 means no bound.
 	DueBefore Wall
 	// ExactKey makes KeyPrefix the whole key.

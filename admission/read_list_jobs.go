@@ -102,6 +102,7 @@ func (f *ListFilter) selects(e *dueJob, after place) bool {
 		(!f.Retrying || (e.state == jobQueued && e.tried())) &&
 		e.keyMatches(f.KeyPrefix, f.ExactKey) &&
 		(f.Lane == "" || e.flow().lane.name == f.Lane) &&
+		(f.Group == "" || e.queue.group == f.Group) &&
 		(f.DueBefore == 0 || e.due < f.DueBefore) &&
 		e.duePlace().compare(after) > 0
 }

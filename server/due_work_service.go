@@ -128,6 +128,33 @@ func (s *dueWorkService) PurgeDead(ctx context.Context, in *admitv1.PurgeDeadReq
 	return &admitv1.PurgeDeadResponse{Purged: int32(res.Count), NextPageToken: next, Decided: convert.WritePlace(answer.Place)}, nil
 }
 
+func (s *dueWorkService) ListGroups(ctx context.Context, in *admitv1.ListGroupsRequest) (*admitv1.ListGroupsResponse, error) {
+	l, err := convert.ReadListGroups(in)
+	if err != nil {
+		return nil, err
+	}
+	rows := make([]admission.GroupProgress, 1)
+	var failed *admission.Error
+	var index uint64
+	old, err := s.reads.view(ctx, in.GetStale(), func(st *admission.State, _ admission.Instant, _ admission.Wall) {
+		index = st.Index()
+		if l.Group != "" {
+			rows[0], failed = st.GetGroup(l.Pool, l.Tenant, l.Group)
+		} else {
+			rows, failed = st.ListGroups(l.Pool, l.Tenant, l.After, l.Size+1)
+		}
+	})
+	if err != nil {
+		return nil, err
+	}
+	if failed != nil {
+		return nil, failed
+	}
+	out := convert.WriteGroups(index, l, rows)
+	out.Age = old
+	return out, nil
+}
+
 func (s *dueWorkService) ListPausedGroups(ctx context.Context, in *admitv1.ListPausedGroupsRequest) (*admitv1.ListPausedGroupsResponse, error) {
 	l, err := convert.ReadListPausedGroups(in)
 	if err != nil {

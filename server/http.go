@@ -44,6 +44,7 @@ var uiMethods = map[string]bool{
 	admitv1.StatusService_Explain_FullMethodName:      true,
 	admitv1.DueWorkService_ListEntries_FullMethodName: true,
 	admitv1.DueWorkService_GetEntry_FullMethodName:    true,
+	admitv1.DueWorkService_ListGroups_FullMethodName:  true,
 	admitv1.DueWorkService_ListDead_FullMethodName:    true,
 	admitv1.EventService_ListEvents_FullMethodName:    true,
 	admitv1.PolicyService_GetPolicy_FullMethodName:    true,

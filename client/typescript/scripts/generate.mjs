@@ -4,9 +4,9 @@ import protobuf from 'protobufjs';
 
 const services = {
   AdmissionService: ['Acquire', 'Renew', 'Release', 'BatchRelease', 'NextDue'],
-  DueWorkService: ['Schedule', 'Unschedule', 'GetEntry', 'ListDead', 'ListFinished', 'Redrive', 'RunNow'],
+  DueWorkService: ['Schedule', 'Unschedule', 'GetEntry', 'ListDead', 'ListFinished', 'Redrive', 'RunNow', 'ListEntries', 'CancelEntries', 'ListGroups'],
   EventService: ['Publish', 'WatchEvents', 'CommitOffset'],
-  PolicyService: ['UpdateTenant', 'SetBillingPeriod', 'DeleteTenant'],
+  PolicyService: ['UpdateTenant', 'SetBillingPeriod', 'DeleteTenant', 'Pause', 'Resume'],
   SessionService: ['Session'],
   StatusService: ['GetTenant'],
   UsageService: ['GetUsage'],

@@ -13,17 +13,22 @@ export interface Methods {
   ListFinished: { request: ListFinishedRequest; response: ListFinishedResponse };
   Redrive: { request: RedriveRequest; response: RedriveResponse };
   RunNow: { request: RunNowRequest; response: RunNowResponse };
+  ListEntries: { request: ListEntriesRequest; response: ListEntriesResponse };
+  CancelEntries: { request: CancelEntriesRequest; response: CancelEntriesResponse };
+  ListGroups: { request: ListGroupsRequest; response: ListGroupsResponse };
   Publish: { request: PublishRequest; response: PublishResponse };
   WatchEvents: { request: WatchEventsRequest; response: WatchEventsResponse };
   CommitOffset: { request: CommitOffsetRequest; response: CommitOffsetResponse };
   UpdateTenant: { request: UpdateTenantRequest; response: UpdateTenantResponse };
   SetBillingPeriod: { request: SetBillingPeriodRequest; response: SetBillingPeriodResponse };
   DeleteTenant: { request: DeleteTenantRequest; response: DeleteTenantResponse };
+  Pause: { request: PauseRequest; response: PauseResponse };
+  Resume: { request: ResumeRequest; response: ResumeResponse };
   Session: { request: SessionRequest; response: SessionResponse };
   GetTenant: { request: GetTenantRequest; response: GetTenantResponse };
   GetUsage: { request: GetUsageRequest; response: GetUsageResponse };
 }
-export const paths = {"Acquire":"/admit.v1.AdmissionService/Acquire","Renew":"/admit.v1.AdmissionService/Renew","Release":"/admit.v1.AdmissionService/Release","BatchRelease":"/admit.v1.AdmissionService/BatchRelease","NextDue":"/admit.v1.AdmissionService/NextDue","Schedule":"/admit.v1.DueWorkService/Schedule","Unschedule":"/admit.v1.DueWorkService/Unschedule","GetEntry":"/admit.v1.DueWorkService/GetEntry","ListDead":"/admit.v1.DueWorkService/ListDead","ListFinished":"/admit.v1.DueWorkService/ListFinished","Redrive":"/admit.v1.DueWorkService/Redrive","RunNow":"/admit.v1.DueWorkService/RunNow","Publish":"/admit.v1.EventService/Publish","WatchEvents":"/admit.v1.EventService/WatchEvents","CommitOffset":"/admit.v1.EventService/CommitOffset","UpdateTenant":"/admit.v1.PolicyService/UpdateTenant","SetBillingPeriod":"/admit.v1.PolicyService/SetBillingPeriod","DeleteTenant":"/admit.v1.PolicyService/DeleteTenant","Session":"/admit.v1.SessionService/Session","GetTenant":"/admit.v1.StatusService/GetTenant","GetUsage":"/admit.v1.UsageService/GetUsage"};
+export const paths = {"Acquire":"/admit.v1.AdmissionService/Acquire","Renew":"/admit.v1.AdmissionService/Renew","Release":"/admit.v1.AdmissionService/Release","BatchRelease":"/admit.v1.AdmissionService/BatchRelease","NextDue":"/admit.v1.AdmissionService/NextDue","Schedule":"/admit.v1.DueWorkService/Schedule","Unschedule":"/admit.v1.DueWorkService/Unschedule","GetEntry":"/admit.v1.DueWorkService/GetEntry","ListDead":"/admit.v1.DueWorkService/ListDead","ListFinished":"/admit.v1.DueWorkService/ListFinished","Redrive":"/admit.v1.DueWorkService/Redrive","RunNow":"/admit.v1.DueWorkService/RunNow","ListEntries":"/admit.v1.DueWorkService/ListEntries","CancelEntries":"/admit.v1.DueWorkService/CancelEntries","ListGroups":"/admit.v1.DueWorkService/ListGroups","Publish":"/admit.v1.EventService/Publish","WatchEvents":"/admit.v1.EventService/WatchEvents","CommitOffset":"/admit.v1.EventService/CommitOffset","UpdateTenant":"/admit.v1.PolicyService/UpdateTenant","SetBillingPeriod":"/admit.v1.PolicyService/SetBillingPeriod","DeleteTenant":"/admit.v1.PolicyService/DeleteTenant","Pause":"/admit.v1.PolicyService/Pause","Resume":"/admit.v1.PolicyService/Resume","Session":"/admit.v1.SessionService/Session","GetTenant":"/admit.v1.StatusService/GetTenant","GetUsage":"/admit.v1.UsageService/GetUsage"};
 export interface AcquireRequest { pool: string; tenant: string; category: string; cost?: number; ttlMs?: number; maxWaitMs?: number; lockKey: string; dedupeKey: string; requestId: string; issuedAt?: Date; rateOnly: boolean; settle: boolean; backlog: number; workerId: string; dryRun: boolean; costs: Record<string, number>; keys: Record<string, string>; reportLimits: boolean; maxHoldMs?: number; totalWaitMs?: number; releaseOptional: boolean; explainDenial: boolean; ratePercent: number; costIfLost: number; costsIfLost: Record<string, number>; earlierGrants: EarlierGrant[] }
 export interface AcquireResponse { decision?: Decision; shedding?: Shedding; decided?: LogPosition; source: DecisionSource; limits: BucketLimit[]; warning: string }
 export interface RenewRequest { tokens: string[]; ttlMs?: number; cost: number; costs: Record<string, number>; untilReleased: boolean; costIfLost: number; costsIfLost: Record<string, number>; ledgerKeys: Record<string, string> }
@@ -48,6 +53,12 @@ export interface RedriveRequest { pool: string; filter?: DeadFilter; limit: numb
 export interface RedriveResponse { redriven: number; nextPageToken: string; decided?: LogPosition }
 export interface RunNowRequest { pool: string; tenant: string; key: string }
 export interface RunNowResponse { running: boolean; decided?: LogPosition }
+export interface ListEntriesRequest { pool: string; tenant: string; lane: string; group: string; dueBefore?: Date; pageSize: number; pageToken: string; stale: boolean; state: EntryState; keyPrefix: string; exactKey: boolean; retrying: boolean; failureCode: string }
+export interface ListEntriesResponse { entries: Entry[]; nextPageToken: string; logIndex: number; ageMs?: number }
+export interface CancelEntriesRequest { pool: string; tenant: string; category: string; group: string; keyPrefix: string; dryRun: boolean; pageToken: string }
+export interface CancelEntriesResponse { cancelled: number; claimed: number; nextPageToken: string; examples: Entry[]; decided?: LogPosition }
+export interface ListGroupsRequest { pool: string; tenant: string; group: string; pageSize: number; pageToken: string; stale: boolean }
+export interface ListGroupsResponse { groups: Group[]; nextPageToken: string; logIndex: number; ageMs?: number }
 export interface PublishRequest { pool: string; events: EventSpec[] }
 export interface PublishResponse { results: PublishResult[]; shedding?: Shedding }
 export interface WatchEventsRequest { pool: string; types: string[]; tenant: string; fromOffset?: number; fromStart?: boolean; consumer?: string; streamId: string }
@@ -60,6 +71,10 @@ export interface SetBillingPeriodRequest { pool: string; tenant: string; bucket:
 export interface SetBillingPeriodResponse { changed: boolean; decided?: LogPosition }
 export interface DeleteTenantRequest { pool: string; tenant: string; allPools: boolean; deleteUsage: boolean; dryRun: boolean }
 export interface DeleteTenantResponse { pools: TenantData[]; deleting: boolean; decided?: LogPosition }
+export interface PauseRequest { pool: string; tenant?: string; lane?: string; bucket?: string; group?: GroupTarget }
+export interface PauseResponse { decided?: LogPosition }
+export interface ResumeRequest { pool: string; tenant?: string; lane?: string; bucket?: string; group?: GroupTarget; key?: KeyTarget }
+export interface ResumeResponse { decided?: LogPosition }
 export interface SessionRequest { calls: SessionCall[]; abandoned: number[] }
 export interface SessionResponse { answers: SessionAnswer[]; leaderAddr: string }
 export interface GetTenantRequest { pool: string; tenant: string; stale: boolean }
@@ -86,11 +101,15 @@ export interface ScheduleResult { status: ScheduleResultStatus; reason: Reason; 
 export interface Entry { tenant: string; key: string; category: string; lane: string; route: string; group: string; state: EntryState; dueAt?: Date; firstDueAt?: Date; attempts: number; maxAttempts: number; everyMs?: number; cadence?: string; history: Attempt[]; diedAt?: Date; dedupe: boolean; rerunPending: boolean; cost: number; costs: Record<string, number>; deadlineAt?: Date; lockKey: string; keys: Record<string, string>; ordered: boolean; maxHoldMs?: number; catchUp: CatchUp; fence: number; workerId: string; groupPaused: boolean; claimedAt?: Date; stopsOrder: boolean; successors: number; stoppedBy: string; throttles?: number }
 export interface DeadFilter { tenant: string; lane: string; keyPrefix: string; outcome: Outcome; failureCode: string; exactKey: boolean }
 export interface FinishedJob { tenant: string; key: string; category: string; outcome: FinishedJobOutcome; attempts: number; workerId: string; failureCode: string; dueAt?: Date; startedAt?: Date; finishedAt?: Date; url: string }
+export type EntryState = 'UNSPECIFIED' | 'QUEUED' | 'CLAIMED' | 'DEAD';
+export interface Group { name: string; queued: number; running: number; dead: number; paused: boolean }
 export interface EventSpec { id: string; type: string; tenant: string; key: string }
 export interface PublishResult { offset: number; duplicate: boolean; error?: ItemError }
 export interface Event { offset: number; time?: Date; type: string; tenant: string; key: string; id: string; workerId: string; failureCode: string; limitChange?: LimitChange }
 export interface Tenant { id: string; weight?: number; preferredActive?: number; maxActive?: number; lane: string; buckets: Record<string, BucketOverride>; laneMaxActive: Record<string, number>; plan: string }
 export interface TenantData { pool: string; rows: Record<string, number>; running: number; inPolicy: boolean }
+export interface GroupTarget { tenant: string; group: string }
+export interface KeyTarget { bucket: string; tenant: string; value: string }
 export interface SessionCall { id: number; timeoutMs?: number; acquire?: AcquireRequest; renew?: RenewRequest; release?: ReleaseRequest; traceparent: string }
 export interface SessionAnswer { id: number; acquire?: AcquireResponse; renew?: RenewResponse; release?: ReleaseResponse; failure?: CallStatus }
 export interface TenantStatus { share?: Tenant; source: TenantStatusSource; paused: boolean; active: number; debt: number; entries: number; buckets: BucketHealth[]; unknown: boolean; pausedGroups: PausedGroup[]; morePausedGroups: number; own?: Tenant; waiting: number }
@@ -108,7 +127,6 @@ export interface ItemError { reason: string; message: string; field: string }
 export type CatchUp = 'UNSPECIFIED' | 'OLDEST' | 'LATEST';
 export type ScheduleResultStatus = 'UNSPECIFIED' | 'SCHEDULED' | 'UNCHANGED' | 'REPLACED' | 'SHED' | 'ERROR' | 'DUPLICATE' | 'RERUN';
 export type Reason = 'UNSPECIFIED' | 'NEVER_GRANTABLE' | 'DUPLICATE' | 'PAUSED' | 'BLOCKED' | 'EXHAUSTED' | 'QUEUE_FULL' | 'CARDINALITY' | 'BATCH_ONLY' | 'TENANT_CAP' | 'LANE_CAP' | 'NODE_CAP' | 'LOCK_BUSY' | 'TENANT_RATE' | 'LANE_YIELD' | 'PROVIDER_PAUSED' | 'POOL_CAP' | 'POOL_RATE' | 'RECLAIM_WAIT' | 'CYCLE_CAP' | 'BATCH_FULL' | 'KEY_RATE' | 'FAIR_SHARE' | 'KEY_CAP' | 'KEY_PAUSED' | 'WORKER_WAIT';
-export type EntryState = 'UNSPECIFIED' | 'QUEUED' | 'CLAIMED' | 'DEAD';
 export interface Attempt { number: number; outcome: Outcome; endedAt?: Date; workerId: string; failureCode: string }
 export type FinishedJobOutcome = 'UNSPECIFIED' | 'DONE' | 'DEAD' | 'CANCELLED';
 export interface LimitChange { limit: number; previous: number; cause: LimitCause; keyValue: string }
@@ -153,6 +171,12 @@ export const schema: [namespace: string, types: object][] = [
   ["admit.v1",{"RedriveResponse":{"fields":{"redriven":{"type":"int32","id":1},"nextPageToken":{"type":"string","id":2},"decided":{"type":"LogPosition","id":3}}}}],
   ["admit.v1",{"RunNowRequest":{"fields":{"pool":{"type":"string","id":1},"tenant":{"type":"string","id":2},"key":{"type":"string","id":3}}}}],
   ["admit.v1",{"RunNowResponse":{"fields":{"running":{"type":"bool","id":1},"decided":{"type":"LogPosition","id":2}}}}],
+  ["admit.v1",{"ListEntriesRequest":{"fields":{"pool":{"type":"string","id":1},"tenant":{"type":"string","id":2},"lane":{"type":"string","id":3},"group":{"type":"string","id":13},"dueBefore":{"type":"google.protobuf.Timestamp","id":4},"pageSize":{"type":"int32","id":5},"pageToken":{"type":"string","id":6},"stale":{"type":"bool","id":7},"state":{"type":"EntryState","id":8},"keyPrefix":{"type":"string","id":9},"exactKey":{"type":"bool","id":10},"retrying":{"type":"bool","id":11},"failureCode":{"type":"string","id":12}}}}],
+  ["admit.v1",{"ListEntriesResponse":{"fields":{"entries":{"rule":"repeated","type":"Entry","id":1},"nextPageToken":{"type":"string","id":2},"logIndex":{"type":"uint64","id":3},"age":{"type":"google.protobuf.Duration","id":4}}}}],
+  ["admit.v1",{"CancelEntriesRequest":{"fields":{"pool":{"type":"string","id":1},"tenant":{"type":"string","id":2},"category":{"type":"string","id":3},"group":{"type":"string","id":4},"keyPrefix":{"type":"string","id":5},"dryRun":{"type":"bool","id":6},"pageToken":{"type":"string","id":7}}}}],
+  ["admit.v1",{"CancelEntriesResponse":{"fields":{"cancelled":{"type":"int64","id":1},"claimed":{"type":"int64","id":2},"nextPageToken":{"type":"string","id":3},"examples":{"rule":"repeated","type":"Entry","id":4},"decided":{"type":"LogPosition","id":5}}}}],
+  ["admit.v1",{"ListGroupsRequest":{"fields":{"pool":{"type":"string","id":1},"tenant":{"type":"string","id":2},"group":{"type":"string","id":3},"pageSize":{"type":"int32","id":4},"pageToken":{"type":"string","id":5},"stale":{"type":"bool","id":6}}}}],
+  ["admit.v1",{"ListGroupsResponse":{"fields":{"groups":{"rule":"repeated","type":"Group","id":1},"nextPageToken":{"type":"string","id":2},"logIndex":{"type":"uint64","id":3},"age":{"type":"google.protobuf.Duration","id":4}}}}],
   ["admit.v1",{"PublishRequest":{"fields":{"pool":{"type":"string","id":1},"events":{"rule":"repeated","type":"EventSpec","id":2}}}}],
   ["admit.v1",{"PublishResponse":{"fields":{"results":{"rule":"repeated","type":"PublishResult","id":1},"shedding":{"type":"Shedding","id":2}}}}],
   ["admit.v1",{"WatchEventsRequest":{"oneofs":{"start":{"oneof":["fromOffset","fromStart","consumer"]}},"fields":{"pool":{"type":"string","id":1},"types":{"rule":"repeated","type":"string","id":2},"tenant":{"type":"string","id":3},"fromOffset":{"type":"uint64","id":4},"fromStart":{"type":"bool","id":5},"consumer":{"type":"string","id":6},"streamId":{"type":"string","id":7}}}}],
@@ -165,6 +189,10 @@ export const schema: [namespace: string, types: object][] = [
   ["admit.v1",{"SetBillingPeriodResponse":{"fields":{"changed":{"type":"bool","id":1},"decided":{"type":"LogPosition","id":2}}}}],
   ["admit.v1",{"DeleteTenantRequest":{"fields":{"pool":{"type":"string","id":1},"tenant":{"type":"string","id":2},"allPools":{"type":"bool","id":3},"deleteUsage":{"type":"bool","id":4},"dryRun":{"type":"bool","id":5}}}}],
   ["admit.v1",{"DeleteTenantResponse":{"fields":{"pools":{"rule":"repeated","type":"TenantData","id":1},"deleting":{"type":"bool","id":2},"decided":{"type":"LogPosition","id":3}}}}],
+  ["admit.v1",{"PauseRequest":{"oneofs":{"target":{"oneof":["tenant","lane","bucket","group"]}},"fields":{"pool":{"type":"string","id":1},"tenant":{"type":"string","id":2},"lane":{"type":"string","id":3},"bucket":{"type":"string","id":4},"group":{"type":"GroupTarget","id":5}}}}],
+  ["admit.v1",{"PauseResponse":{"fields":{"decided":{"type":"LogPosition","id":1}}}}],
+  ["admit.v1",{"ResumeRequest":{"oneofs":{"target":{"oneof":["tenant","lane","bucket","group","key"]}},"fields":{"pool":{"type":"string","id":1},"tenant":{"type":"string","id":2},"lane":{"type":"string","id":3},"bucket":{"type":"string","id":4},"group":{"type":"GroupTarget","id":5},"key":{"type":"KeyTarget","id":6}}}}],
+  ["admit.v1",{"ResumeResponse":{"fields":{"decided":{"type":"LogPosition","id":1}}}}],
   ["admit.v1",{"SessionRequest":{"fields":{"calls":{"rule":"repeated","type":"SessionCall","id":1},"abandoned":{"rule":"repeated","type":"uint64","id":2}}}}],
   ["admit.v1",{"SessionResponse":{"fields":{"answers":{"rule":"repeated","type":"SessionAnswer","id":1},"leaderAddr":{"type":"string","id":2}}}}],
   ["admit.v1",{"GetTenantRequest":{"fields":{"pool":{"type":"string","id":1},"tenant":{"type":"string","id":2},"stale":{"type":"bool","id":3}}}}],
@@ -193,11 +221,15 @@ export const schema: [namespace: string, types: object][] = [
   ["admit.v1",{"Entry":{"oneofs":{"recurrence":{"oneof":["every","cadence"]}},"fields":{"tenant":{"type":"string","id":1},"key":{"type":"string","id":2},"category":{"type":"string","id":3},"lane":{"type":"string","id":4},"route":{"type":"string","id":5},"group":{"type":"string","id":6},"state":{"type":"EntryState","id":7},"dueAt":{"type":"google.protobuf.Timestamp","id":8},"firstDueAt":{"type":"google.protobuf.Timestamp","id":9},"attempts":{"type":"int32","id":10},"maxAttempts":{"type":"int32","id":11},"every":{"type":"google.protobuf.Duration","id":12},"cadence":{"type":"string","id":13},"history":{"rule":"repeated","type":"Attempt","id":14},"diedAt":{"type":"google.protobuf.Timestamp","id":15},"dedupe":{"type":"bool","id":16},"rerunPending":{"type":"bool","id":17},"cost":{"type":"int64","id":18},"costs":{"keyType":"string","type":"int64","id":19},"deadlineAt":{"type":"google.protobuf.Timestamp","id":20},"lockKey":{"type":"string","id":21},"keys":{"keyType":"string","type":"string","id":22},"ordered":{"type":"bool","id":23},"maxHold":{"type":"google.protobuf.Duration","id":24},"catchUp":{"type":"CatchUp","id":25},"fence":{"type":"int64","id":26},"workerId":{"type":"string","id":27},"groupPaused":{"type":"bool","id":28},"claimedAt":{"type":"google.protobuf.Timestamp","id":29},"stopsOrder":{"type":"bool","id":30},"successors":{"type":"int64","id":31},"stoppedBy":{"type":"string","id":32},"throttles":{"type":"int32","id":33}}}}],
   ["admit.v1",{"DeadFilter":{"fields":{"tenant":{"type":"string","id":1},"lane":{"type":"string","id":2},"keyPrefix":{"type":"string","id":3},"outcome":{"type":"Outcome","id":4},"failureCode":{"type":"string","id":5},"exactKey":{"type":"bool","id":6}}}}],
   ["admit.v1",{"FinishedJob":{"fields":{"tenant":{"type":"string","id":1},"key":{"type":"string","id":2},"category":{"type":"string","id":3},"outcome":{"type":"Outcome","id":4},"attempts":{"type":"int32","id":5},"workerId":{"type":"string","id":6},"failureCode":{"type":"string","id":7},"dueAt":{"type":"google.protobuf.Timestamp","id":8},"startedAt":{"type":"google.protobuf.Timestamp","id":9},"finishedAt":{"type":"google.protobuf.Timestamp","id":10},"url":{"type":"string","id":11}},"nested":{"Outcome":{"values":{"OUTCOME_UNSPECIFIED":0,"OUTCOME_DONE":1,"OUTCOME_DEAD":2,"OUTCOME_CANCELLED":3}}}}}],
+  ["admit.v1",{"EntryState":{"values":{"ENTRY_STATE_UNSPECIFIED":0,"ENTRY_STATE_QUEUED":1,"ENTRY_STATE_CLAIMED":2,"ENTRY_STATE_DEAD":3}}}],
+  ["admit.v1",{"Group":{"fields":{"name":{"type":"string","id":1},"queued":{"type":"int64","id":2},"running":{"type":"int64","id":3},"dead":{"type":"int64","id":4},"paused":{"type":"bool","id":5}}}}],
   ["admit.v1",{"EventSpec":{"fields":{"id":{"type":"string","id":1},"type":{"type":"string","id":2},"tenant":{"type":"string","id":3},"key":{"type":"string","id":4}}}}],
   ["admit.v1",{"PublishResult":{"fields":{"offset":{"type":"uint64","id":1},"duplicate":{"type":"bool","id":2},"error":{"type":"ItemError","id":3}}}}],
   ["admit.v1",{"Event":{"fields":{"offset":{"type":"uint64","id":1},"time":{"type":"google.protobuf.Timestamp","id":2},"type":{"type":"string","id":3},"tenant":{"type":"string","id":4},"key":{"type":"string","id":5},"id":{"type":"string","id":6},"workerId":{"type":"string","id":7},"failureCode":{"type":"string","id":8},"limitChange":{"type":"LimitChange","id":9}}}}],
   ["admit.v1",{"Tenant":{"oneofs":{"_weight":{"oneof":["weight"]},"_preferredActive":{"oneof":["preferredActive"]},"_maxActive":{"oneof":["maxActive"]}},"fields":{"id":{"type":"string","id":1},"weight":{"type":"int64","id":2,"options":{"proto3_optional":true}},"preferredActive":{"type":"int64","id":3,"options":{"proto3_optional":true}},"maxActive":{"type":"int64","id":4,"options":{"proto3_optional":true}},"lane":{"type":"string","id":5},"buckets":{"keyType":"string","type":"BucketOverride","id":6},"laneMaxActive":{"keyType":"string","type":"int64","id":7},"plan":{"type":"string","id":8}}}}],
   ["admit.v1",{"TenantData":{"fields":{"pool":{"type":"string","id":1},"rows":{"keyType":"string","type":"int64","id":2},"running":{"type":"int64","id":3},"inPolicy":{"type":"bool","id":4}}}}],
+  ["admit.v1",{"GroupTarget":{"fields":{"tenant":{"type":"string","id":1},"group":{"type":"string","id":2}}}}],
+  ["admit.v1",{"KeyTarget":{"fields":{"bucket":{"type":"string","id":1},"tenant":{"type":"string","id":2},"value":{"type":"string","id":3}}}}],
   ["admit.v1",{"SessionCall":{"oneofs":{"request":{"oneof":["acquire","renew","release"]}},"fields":{"id":{"type":"uint64","id":1},"timeout":{"type":"google.protobuf.Duration","id":2},"acquire":{"type":"AcquireRequest","id":3},"renew":{"type":"RenewRequest","id":4},"release":{"type":"ReleaseRequest","id":5},"traceparent":{"type":"string","id":6}}}}],
   ["admit.v1",{"SessionAnswer":{"oneofs":{"outcome":{"oneof":["acquire","renew","release","failure"]}},"fields":{"id":{"type":"uint64","id":1},"acquire":{"type":"AcquireResponse","id":2},"renew":{"type":"RenewResponse","id":3},"release":{"type":"ReleaseResponse","id":4},"failure":{"type":"CallStatus","id":5}}}}],
   ["admit.v1",{"TenantStatus":{"fields":{"share":{"type":"Tenant","id":1},"source":{"type":"Source","id":2},"paused":{"type":"bool","id":3},"active":{"type":"int64","id":4},"debt":{"type":"int64","id":5},"entries":{"type":"int64","id":6},"buckets":{"rule":"repeated","type":"BucketHealth","id":7},"unknown":{"type":"bool","id":8},"pausedGroups":{"rule":"repeated","type":"PausedGroup","id":9},"morePausedGroups":{"type":"int64","id":10},"own":{"type":"Tenant","id":11},"waiting":{"type":"int64","id":12}},"reserved":[[13,13],"full_override"],"nested":{"Source":{"values":{"SOURCE_UNSPECIFIED":0,"SOURCE_DEFAULT":1,"SOURCE_POLICY":2,"SOURCE_PUT":3}}}}}],
@@ -213,7 +245,6 @@ export const schema: [namespace: string, types: object][] = [
   ["admit.v1",{"ItemError":{"fields":{"reason":{"type":"string","id":1},"message":{"type":"string","id":2},"field":{"type":"string","id":3}}}}],
   ["admit.v1",{"CatchUp":{"values":{"CATCH_UP_UNSPECIFIED":0,"CATCH_UP_OLDEST":1,"CATCH_UP_LATEST":2}}}],
   ["admit.v1",{"Reason":{"values":{"REASON_UNSPECIFIED":0,"REASON_NEVER_GRANTABLE":1,"REASON_DUPLICATE":2,"REASON_PAUSED":3,"REASON_BLOCKED":4,"REASON_EXHAUSTED":5,"REASON_QUEUE_FULL":6,"REASON_CARDINALITY":7,"REASON_BATCH_ONLY":8,"REASON_TENANT_CAP":9,"REASON_LANE_CAP":10,"REASON_NODE_CAP":11,"REASON_LOCK_BUSY":12,"REASON_TENANT_RATE":13,"REASON_LANE_YIELD":14,"REASON_PROVIDER_PAUSED":15,"REASON_POOL_CAP":16,"REASON_POOL_RATE":17,"REASON_RECLAIM_WAIT":18,"REASON_CYCLE_CAP":19,"REASON_BATCH_FULL":20,"REASON_KEY_RATE":21,"REASON_FAIR_SHARE":22,"REASON_KEY_CAP":23,"REASON_KEY_PAUSED":24,"REASON_WORKER_WAIT":25}}}],
-  ["admit.v1",{"EntryState":{"values":{"ENTRY_STATE_UNSPECIFIED":0,"ENTRY_STATE_QUEUED":1,"ENTRY_STATE_CLAIMED":2,"ENTRY_STATE_DEAD":3}}}],
   ["admit.v1",{"Attempt":{"fields":{"number":{"type":"int32","id":1},"outcome":{"type":"Outcome","id":2},"endedAt":{"type":"google.protobuf.Timestamp","id":3},"workerId":{"type":"string","id":4},"failureCode":{"type":"string","id":5}}}}],
   ["admit.v1",{"LimitChange":{"fields":{"limit":{"type":"int64","id":1},"previous":{"type":"int64","id":2},"cause":{"type":"LimitCause","id":3},"keyValue":{"type":"string","id":4}}}}],
   ["admit.v1",{"BucketOverride":{"oneofs":{"_capacity":{"oneof":["capacity"]},"_refill":{"oneof":["refill"]}},"fields":{"capacity":{"type":"int64","id":1,"options":{"proto3_optional":true}},"refill":{"type":"int64","id":2,"options":{"proto3_optional":true}},"period":{"type":"google.protobuf.Duration","id":3},"blocked":{"type":"bool","id":4},"money":{"type":"string","id":5},"refillMoney":{"type":"string","id":6}}}}],

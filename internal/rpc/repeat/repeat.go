@@ -49,7 +49,7 @@ func Safe(req any) bool {
 		*admitv1.WatchSheddingRequest, *admitv1.TopShedRequest, *admitv1.ExplainRequest, *forwardv1.ReadPointRequest,
 		*forwardv1.TrafficRequest, *admitv1.GetPoolRequest, *admitv1alpha1.GetRulesRequest, *admitv1alpha1.CheckRuleSharesRequest,
 		*admitv1.ListFinishedRequest, *admitv1.GetUsageRequest, *admitv1.ListBudgetsRequest, *admitv1.ListPausedKeysRequest,
-		*admitv1.ListWorkersRequest, *grpc_health_v1.HealthCheckRequest, *grpc_health_v1.HealthListRequest:
+		*admitv1.ListWorkersRequest, *admitv1.ListGroupsRequest, *grpc_health_v1.HealthCheckRequest, *grpc_health_v1.HealthListRequest:
 		return true // reads
 	case *admitv1.PublishRequest, *admitv1.CommitOffsetRequest, *admitv1.DeleteConsumerRequest,
 		*admitv1.WatchEventsRequest, *admitv1.ListEventsRequest, *admitv1.ListConsumersRequest:

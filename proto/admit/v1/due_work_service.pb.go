@@ -931,6 +931,8 @@ type ListEntriesRequest struct {
 	Tenant string `protobuf:"bytes,2,opt,name=tenant,proto3" json:"tenant,omitempty"`
 	// Filter by lane. Empty means all. An unknown lane is INVALID_ARGUMENT.
 	Lane string `protobuf:"bytes,3,opt,name=lane,proto3" json:"lane,omitempty"`
+	// Filter by group. Empty means all.
+	Group string `protobuf:"bytes,13,opt,name=group,proto3" json:"group,omitempty"`
 	// Return only jobs due before this time. Unset means all.
 	DueBefore *timestamppb.Timestamp `protobuf:"bytes,4,opt,name=due_before,json=dueBefore,proto3" json:"due_before,omitempty"`
 	// Jobs per page, 1 to 1000. 0 means 100.
@@ -1002,6 +1004,13 @@ func (x *ListEntriesRequest) GetTenant() string {
 func (x *ListEntriesRequest) GetLane() string {
 	if x != nil {
 		return x.Lane
+	}
+	return ""
+}
+
+func (x *ListEntriesRequest) GetGroup() string {
+	if x != nil {
+		return x.Group
 	}
 	return ""
 }
@@ -1828,6 +1837,254 @@ func (x *PurgeDeadResponse) GetDecided() *LogPosition {
 	return nil
 }
 
+// ListGroupsRequest selects groups of one tenant.
+type ListGroupsRequest struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The pool. Required.
+	Pool string `protobuf:"bytes,1,opt,name=pool,proto3" json:"pool,omitempty"`
+	// The tenant. Required.
+	Tenant string `protobuf:"bytes,2,opt,name=tenant,proto3" json:"tenant,omitempty"`
+	// Return only this group, even if it has no jobs. Empty means all that have jobs.
+	Group string `protobuf:"bytes,3,opt,name=group,proto3" json:"group,omitempty"`
+	// Maximum groups to return, 1 to 1000. 0 means 100.
+	PageSize int32 `protobuf:"varint,4,opt,name=page_size,json=pageSize,proto3" json:"page_size,omitempty"`
+	// The previous next_page_token, or empty for the first page.
+	PageToken string `protobuf:"bytes,5,opt,name=page_token,json=pageToken,proto3" json:"page_token,omitempty"`
+	// Read local state without contacting the leader. Works without a leader;
+	// `age` in the response reports the staleness.
+	Stale         bool `protobuf:"varint,6,opt,name=stale,proto3" json:"stale,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ListGroupsRequest) Reset() {
+	*x = ListGroupsRequest{}
+	mi := &file_admit_v1_due_work_service_proto_msgTypes[22]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ListGroupsRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ListGroupsRequest) ProtoMessage() {}
+
+func (x *ListGroupsRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_admit_v1_due_work_service_proto_msgTypes[22]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ListGroupsRequest.ProtoReflect.Descriptor instead.
+func (*ListGroupsRequest) Descriptor() ([]byte, []int) {
+	return file_admit_v1_due_work_service_proto_rawDescGZIP(), []int{22}
+}
+
+func (x *ListGroupsRequest) GetPool() string {
+	if x != nil {
+		return x.Pool
+	}
+	return ""
+}
+
+func (x *ListGroupsRequest) GetTenant() string {
+	if x != nil {
+		return x.Tenant
+	}
+	return ""
+}
+
+func (x *ListGroupsRequest) GetGroup() string {
+	if x != nil {
+		return x.Group
+	}
+	return ""
+}
+
+func (x *ListGroupsRequest) GetPageSize() int32 {
+	if x != nil {
+		return x.PageSize
+	}
+	return 0
+}
+
+func (x *ListGroupsRequest) GetPageToken() string {
+	if x != nil {
+		return x.PageToken
+	}
+	return ""
+}
+
+func (x *ListGroupsRequest) GetStale() bool {
+	if x != nil {
+		return x.Stale
+	}
+	return false
+}
+
+// ListGroupsResponse is a page of groups.
+type ListGroupsResponse struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The page.
+	Groups []*Group `protobuf:"bytes,1,rep,name=groups,proto3" json:"groups,omitempty"`
+	// The token for the next page. Empty on the last page.
+	NextPageToken string `protobuf:"bytes,2,opt,name=next_page_token,json=nextPageToken,proto3" json:"next_page_token,omitempty"`
+	// The log index that this response reflects.
+	LogIndex uint64 `protobuf:"varint,3,opt,name=log_index,json=logIndex,proto3" json:"log_index,omitempty"`
+	// With `stale`: time since the node last heard from the leader (0 on a leader
+	// with a quorum, unset if never). Unset for linearizable reads.
+	Age           *durationpb.Duration `protobuf:"bytes,4,opt,name=age,proto3" json:"age,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ListGroupsResponse) Reset() {
+	*x = ListGroupsResponse{}
+	mi := &file_admit_v1_due_work_service_proto_msgTypes[23]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ListGroupsResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ListGroupsResponse) ProtoMessage() {}
+
+func (x *ListGroupsResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_admit_v1_due_work_service_proto_msgTypes[23]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ListGroupsResponse.ProtoReflect.Descriptor instead.
+func (*ListGroupsResponse) Descriptor() ([]byte, []int) {
+	return file_admit_v1_due_work_service_proto_rawDescGZIP(), []int{23}
+}
+
+func (x *ListGroupsResponse) GetGroups() []*Group {
+	if x != nil {
+		return x.Groups
+	}
+	return nil
+}
+
+func (x *ListGroupsResponse) GetNextPageToken() string {
+	if x != nil {
+		return x.NextPageToken
+	}
+	return ""
+}
+
+func (x *ListGroupsResponse) GetLogIndex() uint64 {
+	if x != nil {
+		return x.LogIndex
+	}
+	return 0
+}
+
+func (x *ListGroupsResponse) GetAge() *durationpb.Duration {
+	if x != nil {
+		return x.Age
+	}
+	return nil
+}
+
+// Group is the progress of a group. Jobs that are done or cancelled are not counted.
+type Group struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The group's name.
+	Name string `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
+	// Its queued jobs, due or not, including those that wait for a retry.
+	Queued int64 `protobuf:"varint,2,opt,name=queued,proto3" json:"queued,omitempty"`
+	// Its jobs that a worker has claimed. Each job of a batch counts.
+	Running int64 `protobuf:"varint,3,opt,name=running,proto3" json:"running,omitempty"`
+	// Its dead letters.
+	Dead int64 `protobuf:"varint,4,opt,name=dead,proto3" json:"dead,omitempty"`
+	// The group is paused.
+	Paused        bool `protobuf:"varint,5,opt,name=paused,proto3" json:"paused,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Group) Reset() {
+	*x = Group{}
+	mi := &file_admit_v1_due_work_service_proto_msgTypes[24]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Group) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Group) ProtoMessage() {}
+
+func (x *Group) ProtoReflect() protoreflect.Message {
+	mi := &file_admit_v1_due_work_service_proto_msgTypes[24]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Group.ProtoReflect.Descriptor instead.
+func (*Group) Descriptor() ([]byte, []int) {
+	return file_admit_v1_due_work_service_proto_rawDescGZIP(), []int{24}
+}
+
+func (x *Group) GetName() string {
+	if x != nil {
+		return x.Name
+	}
+	return ""
+}
+
+func (x *Group) GetQueued() int64 {
+	if x != nil {
+		return x.Queued
+	}
+	return 0
+}
+
+func (x *Group) GetRunning() int64 {
+	if x != nil {
+		return x.Running
+	}
+	return 0
+}
+
+func (x *Group) GetDead() int64 {
+	if x != nil {
+		return x.Dead
+	}
+	return 0
+}
+
+func (x *Group) GetPaused() bool {
+	if x != nil {
+		return x.Paused
+	}
+	return false
+}
+
 // ListPausedGroupsRequest selects a page.
 type ListPausedGroupsRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -1850,7 +2107,7 @@ type ListPausedGroupsRequest struct {
 
 func (x *ListPausedGroupsRequest) Reset() {
 	*x = ListPausedGroupsRequest{}
-	mi := &file_admit_v1_due_work_service_proto_msgTypes[22]
+	mi := &file_admit_v1_due_work_service_proto_msgTypes[25]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1862,7 +2119,7 @@ func (x *ListPausedGroupsRequest) String() string {
 func (*ListPausedGroupsRequest) ProtoMessage() {}
 
 func (x *ListPausedGroupsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_admit_v1_due_work_service_proto_msgTypes[22]
+	mi := &file_admit_v1_due_work_service_proto_msgTypes[25]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1875,7 +2132,7 @@ func (x *ListPausedGroupsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListPausedGroupsRequest.ProtoReflect.Descriptor instead.
 func (*ListPausedGroupsRequest) Descriptor() ([]byte, []int) {
-	return file_admit_v1_due_work_service_proto_rawDescGZIP(), []int{22}
+	return file_admit_v1_due_work_service_proto_rawDescGZIP(), []int{25}
 }
 
 func (x *ListPausedGroupsRequest) GetPool() string {
@@ -1938,7 +2195,7 @@ type ListPausedGroupsResponse struct {
 
 func (x *ListPausedGroupsResponse) Reset() {
 	*x = ListPausedGroupsResponse{}
-	mi := &file_admit_v1_due_work_service_proto_msgTypes[23]
+	mi := &file_admit_v1_due_work_service_proto_msgTypes[26]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1950,7 +2207,7 @@ func (x *ListPausedGroupsResponse) String() string {
 func (*ListPausedGroupsResponse) ProtoMessage() {}
 
 func (x *ListPausedGroupsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_admit_v1_due_work_service_proto_msgTypes[23]
+	mi := &file_admit_v1_due_work_service_proto_msgTypes[26]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1963,7 +2220,7 @@ func (x *ListPausedGroupsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListPausedGroupsResponse.ProtoReflect.Descriptor instead.
 func (*ListPausedGroupsResponse) Descriptor() ([]byte, []int) {
-	return file_admit_v1_due_work_service_proto_rawDescGZIP(), []int{23}
+	return file_admit_v1_due_work_service_proto_rawDescGZIP(), []int{26}
 }
 
 func (x *ListPausedGroupsResponse) GetGroups() []*PausedGroup {
@@ -2007,7 +2264,7 @@ type ListWorkersRequest struct {
 
 func (x *ListWorkersRequest) Reset() {
 	*x = ListWorkersRequest{}
-	mi := &file_admit_v1_due_work_service_proto_msgTypes[24]
+	mi := &file_admit_v1_due_work_service_proto_msgTypes[27]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2019,7 +2276,7 @@ func (x *ListWorkersRequest) String() string {
 func (*ListWorkersRequest) ProtoMessage() {}
 
 func (x *ListWorkersRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_admit_v1_due_work_service_proto_msgTypes[24]
+	mi := &file_admit_v1_due_work_service_proto_msgTypes[27]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2032,7 +2289,7 @@ func (x *ListWorkersRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListWorkersRequest.ProtoReflect.Descriptor instead.
 func (*ListWorkersRequest) Descriptor() ([]byte, []int) {
-	return file_admit_v1_due_work_service_proto_rawDescGZIP(), []int{24}
+	return file_admit_v1_due_work_service_proto_rawDescGZIP(), []int{27}
 }
 
 func (x *ListWorkersRequest) GetPool() string {
@@ -2064,7 +2321,7 @@ type ListWorkersResponse struct {
 
 func (x *ListWorkersResponse) Reset() {
 	*x = ListWorkersResponse{}
-	mi := &file_admit_v1_due_work_service_proto_msgTypes[25]
+	mi := &file_admit_v1_due_work_service_proto_msgTypes[28]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2076,7 +2333,7 @@ func (x *ListWorkersResponse) String() string {
 func (*ListWorkersResponse) ProtoMessage() {}
 
 func (x *ListWorkersResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_admit_v1_due_work_service_proto_msgTypes[25]
+	mi := &file_admit_v1_due_work_service_proto_msgTypes[28]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2089,7 +2346,7 @@ func (x *ListWorkersResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListWorkersResponse.ProtoReflect.Descriptor instead.
 func (*ListWorkersResponse) Descriptor() ([]byte, []int) {
-	return file_admit_v1_due_work_service_proto_rawDescGZIP(), []int{25}
+	return file_admit_v1_due_work_service_proto_rawDescGZIP(), []int{28}
 }
 
 func (x *ListWorkersResponse) GetWorkers() []*Worker {
@@ -2134,7 +2391,7 @@ type Worker struct {
 
 func (x *Worker) Reset() {
 	*x = Worker{}
-	mi := &file_admit_v1_due_work_service_proto_msgTypes[26]
+	mi := &file_admit_v1_due_work_service_proto_msgTypes[29]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2146,7 +2403,7 @@ func (x *Worker) String() string {
 func (*Worker) ProtoMessage() {}
 
 func (x *Worker) ProtoReflect() protoreflect.Message {
-	mi := &file_admit_v1_due_work_service_proto_msgTypes[26]
+	mi := &file_admit_v1_due_work_service_proto_msgTypes[29]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2159,7 +2416,7 @@ func (x *Worker) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Worker.ProtoReflect.Descriptor instead.
 func (*Worker) Descriptor() ([]byte, []int) {
-	return file_admit_v1_due_work_service_proto_rawDescGZIP(), []int{26}
+	return file_admit_v1_due_work_service_proto_rawDescGZIP(), []int{29}
 }
 
 func (x *Worker) GetId() string {
@@ -2224,7 +2481,7 @@ type UnpolledLane struct {
 
 func (x *UnpolledLane) Reset() {
 	*x = UnpolledLane{}
-	mi := &file_admit_v1_due_work_service_proto_msgTypes[27]
+	mi := &file_admit_v1_due_work_service_proto_msgTypes[30]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2236,7 +2493,7 @@ func (x *UnpolledLane) String() string {
 func (*UnpolledLane) ProtoMessage() {}
 
 func (x *UnpolledLane) ProtoReflect() protoreflect.Message {
-	mi := &file_admit_v1_due_work_service_proto_msgTypes[27]
+	mi := &file_admit_v1_due_work_service_proto_msgTypes[30]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2249,7 +2506,7 @@ func (x *UnpolledLane) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UnpolledLane.ProtoReflect.Descriptor instead.
 func (*UnpolledLane) Descriptor() ([]byte, []int) {
-	return file_admit_v1_due_work_service_proto_rawDescGZIP(), []int{27}
+	return file_admit_v1_due_work_service_proto_rawDescGZIP(), []int{30}
 }
 
 func (x *UnpolledLane) GetLane() string {
@@ -2363,11 +2620,12 @@ const file_admit_v1_due_work_service_proto_rawDesc = "" +
 	"\bmade_due\x18\x01 \x01(\x03R\amadeDue\x12&\n" +
 	"\x0fnext_page_token\x18\x02 \x01(\tR\rnextPageToken\x12+\n" +
 	"\bexamples\x18\x03 \x03(\v2\x0f.admit.v1.EntryR\bexamples\x12/\n" +
-	"\adecided\x18\x04 \x01(\v2\x15.admit.v1.LogPositionR\adecided\"\x88\x03\n" +
+	"\adecided\x18\x04 \x01(\v2\x15.admit.v1.LogPositionR\adecided\"\x9e\x03\n" +
 	"\x12ListEntriesRequest\x12\x12\n" +
 	"\x04pool\x18\x01 \x01(\tR\x04pool\x12\x16\n" +
 	"\x06tenant\x18\x02 \x01(\tR\x06tenant\x12\x12\n" +
-	"\x04lane\x18\x03 \x01(\tR\x04lane\x129\n" +
+	"\x04lane\x18\x03 \x01(\tR\x04lane\x12\x14\n" +
+	"\x05group\x18\r \x01(\tR\x05group\x129\n" +
 	"\n" +
 	"due_before\x18\x04 \x01(\v2\x1a.google.protobuf.TimestampR\tdueBefore\x12\x1b\n" +
 	"\tpage_size\x18\x05 \x01(\x05R\bpageSize\x12\x1d\n" +
@@ -2438,7 +2696,26 @@ const file_admit_v1_due_work_service_proto_rawDesc = "" +
 	"\x11PurgeDeadResponse\x12\x16\n" +
 	"\x06purged\x18\x01 \x01(\x05R\x06purged\x12&\n" +
 	"\x0fnext_page_token\x18\x02 \x01(\tR\rnextPageToken\x12/\n" +
-	"\adecided\x18\x03 \x01(\v2\x15.admit.v1.LogPositionR\adecided\"\xb6\x01\n" +
+	"\adecided\x18\x03 \x01(\v2\x15.admit.v1.LogPositionR\adecided\"\xa7\x01\n" +
+	"\x11ListGroupsRequest\x12\x12\n" +
+	"\x04pool\x18\x01 \x01(\tR\x04pool\x12\x16\n" +
+	"\x06tenant\x18\x02 \x01(\tR\x06tenant\x12\x14\n" +
+	"\x05group\x18\x03 \x01(\tR\x05group\x12\x1b\n" +
+	"\tpage_size\x18\x04 \x01(\x05R\bpageSize\x12\x1d\n" +
+	"\n" +
+	"page_token\x18\x05 \x01(\tR\tpageToken\x12\x14\n" +
+	"\x05stale\x18\x06 \x01(\bR\x05stale\"\xaf\x01\n" +
+	"\x12ListGroupsResponse\x12'\n" +
+	"\x06groups\x18\x01 \x03(\v2\x0f.admit.v1.GroupR\x06groups\x12&\n" +
+	"\x0fnext_page_token\x18\x02 \x01(\tR\rnextPageToken\x12\x1b\n" +
+	"\tlog_index\x18\x03 \x01(\x04R\blogIndex\x12+\n" +
+	"\x03age\x18\x04 \x01(\v2\x19.google.protobuf.DurationR\x03age\"y\n" +
+	"\x05Group\x12\x12\n" +
+	"\x04name\x18\x01 \x01(\tR\x04name\x12\x16\n" +
+	"\x06queued\x18\x02 \x01(\x03R\x06queued\x12\x18\n" +
+	"\arunning\x18\x03 \x01(\x03R\arunning\x12\x12\n" +
+	"\x04dead\x18\x04 \x01(\x03R\x04dead\x12\x16\n" +
+	"\x06paused\x18\x05 \x01(\bR\x06paused\"\xb6\x01\n" +
 	"\x17ListPausedGroupsRequest\x12\x12\n" +
 	"\x04pool\x18\x01 \x01(\tR\x04pool\x12\x16\n" +
 	"\x06tenant\x18\x02 \x01(\tR\x06tenant\x12\x1d\n" +
@@ -2474,7 +2751,7 @@ const file_admit_v1_due_work_service_proto_rawDesc = "" +
 	"\x0estartable_jobs\x18\x02 \x01(\x03R\rstartableJobs\x12<\n" +
 	"\funpolled_for\x18\x03 \x01(\v2\x19.google.protobuf.DurationR\vunpolledFor\x12\x1a\n" +
 	"\bcategory\x18\x04 \x01(\tR\bcategory\x12+\n" +
-	"\x11except_categories\x18\x05 \x03(\tR\x10exceptCategories2\xcb\a\n" +
+	"\x11except_categories\x18\x05 \x03(\tR\x10exceptCategories2\x94\b\n" +
 	"\x0eDueWorkService\x12A\n" +
 	"\bSchedule\x12\x19.admit.v1.ScheduleRequest\x1a\x1a.admit.v1.ScheduleResponse\x12G\n" +
 	"\n" +
@@ -2487,7 +2764,9 @@ const file_admit_v1_due_work_service_proto_rawDesc = "" +
 	"\bListDead\x12\x19.admit.v1.ListDeadRequest\x1a\x1a.admit.v1.ListDeadResponse\x12M\n" +
 	"\fListFinished\x12\x1d.admit.v1.ListFinishedRequest\x1a\x1e.admit.v1.ListFinishedResponse\x12>\n" +
 	"\aRedrive\x12\x18.admit.v1.RedriveRequest\x1a\x19.admit.v1.RedriveResponse\x12D\n" +
-	"\tPurgeDead\x12\x1a.admit.v1.PurgeDeadRequest\x1a\x1b.admit.v1.PurgeDeadResponse\x12Y\n" +
+	"\tPurgeDead\x12\x1a.admit.v1.PurgeDeadRequest\x1a\x1b.admit.v1.PurgeDeadResponse\x12G\n" +
+	"\n" +
+	"ListGroups\x12\x1b.admit.v1.ListGroupsRequest\x1a\x1c.admit.v1.ListGroupsResponse\x12Y\n" +
 	"\x10ListPausedGroups\x12!.admit.v1.ListPausedGroupsRequest\x1a\".admit.v1.ListPausedGroupsResponse\x12J\n" +
 	"\vListWorkers\x12\x1c.admit.v1.ListWorkersRequest\x1a\x1d.admit.v1.ListWorkersResponseB0Z.github.com/admitd/admit/proto/admit/v1;admitv1b\x06proto3"
 
@@ -2504,7 +2783,7 @@ func file_admit_v1_due_work_service_proto_rawDescGZIP() []byte {
 }
 
 var file_admit_v1_due_work_service_proto_enumTypes = make([]protoimpl.EnumInfo, 1)
-var file_admit_v1_due_work_service_proto_msgTypes = make([]protoimpl.MessageInfo, 28)
+var file_admit_v1_due_work_service_proto_msgTypes = make([]protoimpl.MessageInfo, 31)
 var file_admit_v1_due_work_service_proto_goTypes = []any{
 	(ScheduleResult_Status)(0),       // 0: admit.v1.ScheduleResult.Status
 	(*ScheduleRequest)(nil),          // 1: admit.v1.ScheduleRequest
@@ -2529,91 +2808,98 @@ var file_admit_v1_due_work_service_proto_goTypes = []any{
 	(*RedriveResponse)(nil),          // 20: admit.v1.RedriveResponse
 	(*PurgeDeadRequest)(nil),         // 21: admit.v1.PurgeDeadRequest
 	(*PurgeDeadResponse)(nil),        // 22: admit.v1.PurgeDeadResponse
-	(*ListPausedGroupsRequest)(nil),  // 23: admit.v1.ListPausedGroupsRequest
-	(*ListPausedGroupsResponse)(nil), // 24: admit.v1.ListPausedGroupsResponse
-	(*ListWorkersRequest)(nil),       // 25: admit.v1.ListWorkersRequest
-	(*ListWorkersResponse)(nil),      // 26: admit.v1.ListWorkersResponse
-	(*Worker)(nil),                   // 27: admit.v1.Worker
-	(*UnpolledLane)(nil),             // 28: admit.v1.UnpolledLane
-	(*EntrySpec)(nil),                // 29: admit.v1.EntrySpec
-	(*Shedding)(nil),                 // 30: admit.v1.Shedding
-	(*LogPosition)(nil),              // 31: admit.v1.LogPosition
-	(Reason)(0),                      // 32: admit.v1.Reason
-	(*ItemError)(nil),                // 33: admit.v1.ItemError
-	(*Entry)(nil),                    // 34: admit.v1.Entry
-	(*timestamppb.Timestamp)(nil),    // 35: google.protobuf.Timestamp
-	(EntryState)(0),                  // 36: admit.v1.EntryState
-	(*durationpb.Duration)(nil),      // 37: google.protobuf.Duration
-	(Outcome)(0),                     // 38: admit.v1.Outcome
-	(*PausedGroup)(nil),              // 39: admit.v1.PausedGroup
-	(*ListFinishedRequest)(nil),      // 40: admit.v1.ListFinishedRequest
-	(*ListFinishedResponse)(nil),     // 41: admit.v1.ListFinishedResponse
+	(*ListGroupsRequest)(nil),        // 23: admit.v1.ListGroupsRequest
+	(*ListGroupsResponse)(nil),       // 24: admit.v1.ListGroupsResponse
+	(*Group)(nil),                    // 25: admit.v1.Group
+	(*ListPausedGroupsRequest)(nil),  // 26: admit.v1.ListPausedGroupsRequest
+	(*ListPausedGroupsResponse)(nil), // 27: admit.v1.ListPausedGroupsResponse
+	(*ListWorkersRequest)(nil),       // 28: admit.v1.ListWorkersRequest
+	(*ListWorkersResponse)(nil),      // 29: admit.v1.ListWorkersResponse
+	(*Worker)(nil),                   // 30: admit.v1.Worker
+	(*UnpolledLane)(nil),             // 31: admit.v1.UnpolledLane
+	(*EntrySpec)(nil),                // 32: admit.v1.EntrySpec
+	(*Shedding)(nil),                 // 33: admit.v1.Shedding
+	(*LogPosition)(nil),              // 34: admit.v1.LogPosition
+	(Reason)(0),                      // 35: admit.v1.Reason
+	(*ItemError)(nil),                // 36: admit.v1.ItemError
+	(*Entry)(nil),                    // 37: admit.v1.Entry
+	(*timestamppb.Timestamp)(nil),    // 38: google.protobuf.Timestamp
+	(EntryState)(0),                  // 39: admit.v1.EntryState
+	(*durationpb.Duration)(nil),      // 40: google.protobuf.Duration
+	(Outcome)(0),                     // 41: admit.v1.Outcome
+	(*PausedGroup)(nil),              // 42: admit.v1.PausedGroup
+	(*ListFinishedRequest)(nil),      // 43: admit.v1.ListFinishedRequest
+	(*ListFinishedResponse)(nil),     // 44: admit.v1.ListFinishedResponse
 }
 var file_admit_v1_due_work_service_proto_depIdxs = []int32{
-	29, // 0: admit.v1.ScheduleRequest.entries:type_name -> admit.v1.EntrySpec
+	32, // 0: admit.v1.ScheduleRequest.entries:type_name -> admit.v1.EntrySpec
 	3,  // 1: admit.v1.ScheduleResponse.results:type_name -> admit.v1.ScheduleResult
-	30, // 2: admit.v1.ScheduleResponse.shedding:type_name -> admit.v1.Shedding
-	31, // 3: admit.v1.ScheduleResponse.decided:type_name -> admit.v1.LogPosition
+	33, // 2: admit.v1.ScheduleResponse.shedding:type_name -> admit.v1.Shedding
+	34, // 3: admit.v1.ScheduleResponse.decided:type_name -> admit.v1.LogPosition
 	0,  // 4: admit.v1.ScheduleResult.status:type_name -> admit.v1.ScheduleResult.Status
-	32, // 5: admit.v1.ScheduleResult.reason:type_name -> admit.v1.Reason
-	33, // 6: admit.v1.ScheduleResult.error:type_name -> admit.v1.ItemError
-	31, // 7: admit.v1.UnscheduleResponse.decided:type_name -> admit.v1.LogPosition
-	34, // 8: admit.v1.CancelEntriesResponse.examples:type_name -> admit.v1.Entry
-	31, // 9: admit.v1.CancelEntriesResponse.decided:type_name -> admit.v1.LogPosition
-	31, // 10: admit.v1.RunNowResponse.decided:type_name -> admit.v1.LogPosition
-	34, // 11: admit.v1.RunEntriesNowResponse.examples:type_name -> admit.v1.Entry
-	31, // 12: admit.v1.RunEntriesNowResponse.decided:type_name -> admit.v1.LogPosition
-	35, // 13: admit.v1.ListEntriesRequest.due_before:type_name -> google.protobuf.Timestamp
-	36, // 14: admit.v1.ListEntriesRequest.state:type_name -> admit.v1.EntryState
-	34, // 15: admit.v1.ListEntriesResponse.entries:type_name -> admit.v1.Entry
-	37, // 16: admit.v1.ListEntriesResponse.age:type_name -> google.protobuf.Duration
-	34, // 17: admit.v1.GetEntryResponse.entry:type_name -> admit.v1.Entry
-	37, // 18: admit.v1.GetEntryResponse.age:type_name -> google.protobuf.Duration
-	38, // 19: admit.v1.DeadFilter.outcome:type_name -> admit.v1.Outcome
+	35, // 5: admit.v1.ScheduleResult.reason:type_name -> admit.v1.Reason
+	36, // 6: admit.v1.ScheduleResult.error:type_name -> admit.v1.ItemError
+	34, // 7: admit.v1.UnscheduleResponse.decided:type_name -> admit.v1.LogPosition
+	37, // 8: admit.v1.CancelEntriesResponse.examples:type_name -> admit.v1.Entry
+	34, // 9: admit.v1.CancelEntriesResponse.decided:type_name -> admit.v1.LogPosition
+	34, // 10: admit.v1.RunNowResponse.decided:type_name -> admit.v1.LogPosition
+	37, // 11: admit.v1.RunEntriesNowResponse.examples:type_name -> admit.v1.Entry
+	34, // 12: admit.v1.RunEntriesNowResponse.decided:type_name -> admit.v1.LogPosition
+	38, // 13: admit.v1.ListEntriesRequest.due_before:type_name -> google.protobuf.Timestamp
+	39, // 14: admit.v1.ListEntriesRequest.state:type_name -> admit.v1.EntryState
+	37, // 15: admit.v1.ListEntriesResponse.entries:type_name -> admit.v1.Entry
+	40, // 16: admit.v1.ListEntriesResponse.age:type_name -> google.protobuf.Duration
+	37, // 17: admit.v1.GetEntryResponse.entry:type_name -> admit.v1.Entry
+	40, // 18: admit.v1.GetEntryResponse.age:type_name -> google.protobuf.Duration
+	41, // 19: admit.v1.DeadFilter.outcome:type_name -> admit.v1.Outcome
 	16, // 20: admit.v1.ListDeadRequest.filter:type_name -> admit.v1.DeadFilter
-	34, // 21: admit.v1.ListDeadResponse.entries:type_name -> admit.v1.Entry
-	37, // 22: admit.v1.ListDeadResponse.age:type_name -> google.protobuf.Duration
+	37, // 21: admit.v1.ListDeadResponse.entries:type_name -> admit.v1.Entry
+	40, // 22: admit.v1.ListDeadResponse.age:type_name -> google.protobuf.Duration
 	16, // 23: admit.v1.RedriveRequest.filter:type_name -> admit.v1.DeadFilter
-	31, // 24: admit.v1.RedriveResponse.decided:type_name -> admit.v1.LogPosition
+	34, // 24: admit.v1.RedriveResponse.decided:type_name -> admit.v1.LogPosition
 	16, // 25: admit.v1.PurgeDeadRequest.filter:type_name -> admit.v1.DeadFilter
-	31, // 26: admit.v1.PurgeDeadResponse.decided:type_name -> admit.v1.LogPosition
-	39, // 27: admit.v1.ListPausedGroupsResponse.groups:type_name -> admit.v1.PausedGroup
-	37, // 28: admit.v1.ListPausedGroupsResponse.age:type_name -> google.protobuf.Duration
-	27, // 29: admit.v1.ListWorkersResponse.workers:type_name -> admit.v1.Worker
-	28, // 30: admit.v1.ListWorkersResponse.unpolled:type_name -> admit.v1.UnpolledLane
-	37, // 31: admit.v1.Worker.last_poll:type_name -> google.protobuf.Duration
-	37, // 32: admit.v1.UnpolledLane.unpolled_for:type_name -> google.protobuf.Duration
-	1,  // 33: admit.v1.DueWorkService.Schedule:input_type -> admit.v1.ScheduleRequest
-	4,  // 34: admit.v1.DueWorkService.Unschedule:input_type -> admit.v1.UnscheduleRequest
-	6,  // 35: admit.v1.DueWorkService.CancelEntries:input_type -> admit.v1.CancelEntriesRequest
-	8,  // 36: admit.v1.DueWorkService.RunNow:input_type -> admit.v1.RunNowRequest
-	10, // 37: admit.v1.DueWorkService.RunEntriesNow:input_type -> admit.v1.RunEntriesNowRequest
-	12, // 38: admit.v1.DueWorkService.ListEntries:input_type -> admit.v1.ListEntriesRequest
-	14, // 39: admit.v1.DueWorkService.GetEntry:input_type -> admit.v1.GetEntryRequest
-	17, // 40: admit.v1.DueWorkService.ListDead:input_type -> admit.v1.ListDeadRequest
-	40, // 41: admit.v1.DueWorkService.ListFinished:input_type -> admit.v1.ListFinishedRequest
-	19, // 42: admit.v1.DueWorkService.Redrive:input_type -> admit.v1.RedriveRequest
-	21, // 43: admit.v1.DueWorkService.PurgeDead:input_type -> admit.v1.PurgeDeadRequest
-	23, // 44: admit.v1.DueWorkService.ListPausedGroups:input_type -> admit.v1.ListPausedGroupsRequest
-	25, // 45: admit.v1.DueWorkService.ListWorkers:input_type -> admit.v1.ListWorkersRequest
-	2,  // 46: admit.v1.DueWorkService.Schedule:output_type -> admit.v1.ScheduleResponse
-	5,  // 47: admit.v1.DueWorkService.Unschedule:output_type -> admit.v1.UnscheduleResponse
-	7,  // 48: admit.v1.DueWorkService.CancelEntries:output_type -> admit.v1.CancelEntriesResponse
-	9,  // 49: admit.v1.DueWorkService.RunNow:output_type -> admit.v1.RunNowResponse
-	11, // 50: admit.v1.DueWorkService.RunEntriesNow:output_type -> admit.v1.RunEntriesNowResponse
-	13, // 51: admit.v1.DueWorkService.ListEntries:output_type -> admit.v1.ListEntriesResponse
-	15, // 52: admit.v1.DueWorkService.GetEntry:output_type -> admit.v1.GetEntryResponse
-	18, // 53: admit.v1.DueWorkService.ListDead:output_type -> admit.v1.ListDeadResponse
-	41, // 54: admit.v1.DueWorkService.ListFinished:output_type -> admit.v1.ListFinishedResponse
-	20, // 55: admit.v1.DueWorkService.Redrive:output_type -> admit.v1.RedriveResponse
-	22, // 56: admit.v1.DueWorkService.PurgeDead:output_type -> admit.v1.PurgeDeadResponse
-	24, // 57: admit.v1.DueWorkService.ListPausedGroups:output_type -> admit.v1.ListPausedGroupsResponse
-	26, // 58: admit.v1.DueWorkService.ListWorkers:output_type -> admit.v1.ListWorkersResponse
-	46, // [46:59] is the sub-list for method output_type
-	33, // [33:46] is the sub-list for method input_type
-	33, // [33:33] is the sub-list for extension type_name
-	33, // [33:33] is the sub-list for extension extendee
-	0,  // [0:33] is the sub-list for field type_name
+	34, // 26: admit.v1.PurgeDeadResponse.decided:type_name -> admit.v1.LogPosition
+	25, // 27: admit.v1.ListGroupsResponse.groups:type_name -> admit.v1.Group
+	40, // 28: admit.v1.ListGroupsResponse.age:type_name -> google.protobuf.Duration
+	42, // 29: admit.v1.ListPausedGroupsResponse.groups:type_name -> admit.v1.PausedGroup
+	40, // 30: admit.v1.ListPausedGroupsResponse.age:type_name -> google.protobuf.Duration
+	30, // 31: admit.v1.ListWorkersResponse.workers:type_name -> admit.v1.Worker
+	31, // 32: admit.v1.ListWorkersResponse.unpolled:type_name -> admit.v1.UnpolledLane
+	40, // 33: admit.v1.Worker.last_poll:type_name -> google.protobuf.Duration
+	40, // 34: admit.v1.UnpolledLane.unpolled_for:type_name -> google.protobuf.Duration
+	1,  // 35: admit.v1.DueWorkService.Schedule:input_type -> admit.v1.ScheduleRequest
+	4,  // 36: admit.v1.DueWorkService.Unschedule:input_type -> admit.v1.UnscheduleRequest
+	6,  // 37: admit.v1.DueWorkService.CancelEntries:input_type -> admit.v1.CancelEntriesRequest
+	8,  // 38: admit.v1.DueWorkService.RunNow:input_type -> admit.v1.RunNowRequest
+	10, // 39: admit.v1.DueWorkService.RunEntriesNow:input_type -> admit.v1.RunEntriesNowRequest
+	12, // 40: admit.v1.DueWorkService.ListEntries:input_type -> admit.v1.ListEntriesRequest
+	14, // 41: admit.v1.DueWorkService.GetEntry:input_type -> admit.v1.GetEntryRequest
+	17, // 42: admit.v1.DueWorkService.ListDead:input_type -> admit.v1.ListDeadRequest
+	43, // 43: admit.v1.DueWorkService.ListFinished:input_type -> admit.v1.ListFinishedRequest
+	19, // 44: admit.v1.DueWorkService.Redrive:input_type -> admit.v1.RedriveRequest
+	21, // 45: admit.v1.DueWorkService.PurgeDead:input_type -> admit.v1.PurgeDeadRequest
+	23, // 46: admit.v1.DueWorkService.ListGroups:input_type -> admit.v1.ListGroupsRequest
+	26, // 47: admit.v1.DueWorkService.ListPausedGroups:input_type -> admit.v1.ListPausedGroupsRequest
+	28, // 48: admit.v1.DueWorkService.ListWorkers:input_type -> admit.v1.ListWorkersRequest
+	2,  // 49: admit.v1.DueWorkService.Schedule:output_type -> admit.v1.ScheduleResponse
+	5,  // 50: admit.v1.DueWorkService.Unschedule:output_type -> admit.v1.UnscheduleResponse
+	7,  // 51: admit.v1.DueWorkService.CancelEntries:output_type -> admit.v1.CancelEntriesResponse
+	9,  // 52: admit.v1.DueWorkService.RunNow:output_type -> admit.v1.RunNowResponse
+	11, // 53: admit.v1.DueWorkService.RunEntriesNow:output_type -> admit.v1.RunEntriesNowResponse
+	13, // 54: admit.v1.DueWorkService.ListEntries:output_type -> admit.v1.ListEntriesResponse
+	15, // 55: admit.v1.DueWorkService.GetEntry:output_type -> admit.v1.GetEntryResponse
+	18, // 56: admit.v1.DueWorkService.ListDead:output_type -> admit.v1.ListDeadResponse
+	44, // 57: admit.v1.DueWorkService.ListFinished:output_type -> admit.v1.ListFinishedResponse
+	20, // 58: admit.v1.DueWorkService.Redrive:output_type -> admit.v1.RedriveResponse
+	22, // 59: admit.v1.DueWorkService.PurgeDead:output_type -> admit.v1.PurgeDeadResponse
+	24, // 60: admit.v1.DueWorkService.ListGroups:output_type -> admit.v1.ListGroupsResponse
+	27, // 61: admit.v1.DueWorkService.ListPausedGroups:output_type -> admit.v1.ListPausedGroupsResponse
+	29, // 62: admit.v1.DueWorkService.ListWorkers:output_type -> admit.v1.ListWorkersResponse
+	49, // [49:63] is the sub-list for method output_type
+	35, // [35:49] is the sub-list for method input_type
+	35, // [35:35] is the sub-list for extension type_name
+	35, // [35:35] is the sub-list for extension extendee
+	0,  // [0:35] is the sub-list for field type_name
 }
 
 func init() { file_admit_v1_due_work_service_proto_init() }
@@ -2633,7 +2919,7 @@ func file_admit_v1_due_work_service_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_admit_v1_due_work_service_proto_rawDesc), len(file_admit_v1_due_work_service_proto_rawDesc)),
 			NumEnums:      1,
-			NumMessages:   28,
+			NumMessages:   31,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

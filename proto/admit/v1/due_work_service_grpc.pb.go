@@ -30,6 +30,7 @@ const (
 	DueWorkService_ListFinished_FullMethodName     = "/admit.v1.DueWorkService/ListFinished"
 	DueWorkService_Redrive_FullMethodName          = "/admit.v1.DueWorkService/Redrive"
 	DueWorkService_PurgeDead_FullMethodName        = "/admit.v1.DueWorkService/PurgeDead"
+	DueWorkService_ListGroups_FullMethodName       = "/admit.v1.DueWorkService/ListGroups"
 	DueWorkService_ListPausedGroups_FullMethodName = "/admit.v1.DueWorkService/ListPausedGroups"
 	DueWorkService_ListWorkers_FullMethodName      = "/admit.v1.DueWorkService/ListWorkers"
 )
@@ -130,6 +131,11 @@ type DueWorkServiceClient interface {
 	// PurgeDead permanently deletes dead jobs, with the same order, limits and
 	// errors as Redrive.
 	PurgeDead(ctx context.Context, in *PurgeDeadRequest, opts ...grpc.CallOption) (*PurgeDeadResponse, error)
+	// ListGroups counts the queued, running and dead jobs in a tenant's groups, by name.
+	// The counts are exact, and cost the same for a group of any size.
+	//
+	// Errors: INVALID_ARGUMENT, NOT_FOUND (POOL_NOT_FOUND), UNAVAILABLE.
+	ListGroups(ctx context.Context, in *ListGroupsRequest, opts ...grpc.CallOption) (*ListGroupsResponse, error)
 	// ListPausedGroups lists paused groups. A tenant's groups are adjacent and ordered
 	// by name. A group that stays paused appears on exactly one page.
 	//
@@ -261,6 +267,16 @@ func (c *dueWorkServiceClient) PurgeDead(ctx context.Context, in *PurgeDeadReque
 	return out, nil
 }
 
+func (c *dueWorkServiceClient) ListGroups(ctx context.Context, in *ListGroupsRequest, opts ...grpc.CallOption) (*ListGroupsResponse, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(ListGroupsResponse)
+	err := c.cc.Invoke(ctx, DueWorkService_ListGroups_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
 func (c *dueWorkServiceClient) ListPausedGroups(ctx context.Context, in *ListPausedGroupsRequest, opts ...grpc.CallOption) (*ListPausedGroupsResponse, error) {
 	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
 	out := new(ListPausedGroupsResponse)
@@ -377,6 +393,11 @@ type DueWorkServiceServer interface {
 	// PurgeDead permanently deletes dead jobs, with the same order, limits and
 	// errors as Redrive.
 	PurgeDead(context.Context, *PurgeDeadRequest) (*PurgeDeadResponse, error)
+	// ListGroups counts the queued, running and dead jobs in a tenant's groups, by name.
+	// The counts are exact, and cost the same for a group of any size.
+	//
+	// Errors: INVALID_ARGUMENT, NOT_FOUND (POOL_NOT_FOUND), UNAVAILABLE.
+	ListGroups(context.Context, *ListGroupsRequest) (*ListGroupsResponse, error)
 	// ListPausedGroups lists paused groups. A tenant's groups are adjacent and ordered
 	// by name. A group that stays paused appears on exactly one page.
 	//
@@ -430,6 +451,9 @@ func (UnimplementedDueWorkServiceServer) Redrive(context.Context, *RedriveReques
 }
 func (UnimplementedDueWorkServiceServer) PurgeDead(context.Context, *PurgeDeadRequest) (*PurgeDeadResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method PurgeDead not implemented")
+}
+func (UnimplementedDueWorkServiceServer) ListGroups(context.Context, *ListGroupsRequest) (*ListGroupsResponse, error) {
+	return nil, status.Error(codes.Unimplemented, "method ListGroups not implemented")
 }
 func (UnimplementedDueWorkServiceServer) ListPausedGroups(context.Context, *ListPausedGroupsRequest) (*ListPausedGroupsResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method ListPausedGroups not implemented")
@@ -656,6 +680,24 @@ func _DueWorkService_PurgeDead_Handler(srv interface{}, ctx context.Context, dec
 	return interceptor(ctx, in, info, handler)
 }
 
+func _DueWorkService_ListGroups_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(ListGroupsRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(DueWorkServiceServer).ListGroups(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: DueWorkService_ListGroups_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(DueWorkServiceServer).ListGroups(ctx, req.(*ListGroupsRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
 func _DueWorkService_ListPausedGroups_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
 	in := new(ListPausedGroupsRequest)
 	if err := dec(in); err != nil {
@@ -742,6 +784,10 @@ var DueWorkService_ServiceDesc = grpc.ServiceDesc{
 		{
 			MethodName: "PurgeDead",
 			Handler:    _DueWorkService_PurgeDead_Handler,
+		},
+		{
+			MethodName: "ListGroups",
+			Handler:    _DueWorkService_ListGroups_Handler,
 		},
 		{
 			MethodName: "ListPausedGroups",

@@ -40,7 +40,7 @@ func TestEveryRPCHasARule(t *testing.T) {
 func TestEveryRPCAgainstEveryRole(t *testing.T) {
 	const (
 		work       = " Acquire BatchAcquire Renew Release BatchRelease NextDue ReportDemand Schedule Unschedule RunNow LeaseShare Publish CommitOffset DeleteConsumer"
-		tenantRead = " ListEntries GetEntry ListDead ListPausedGroups ListPausedKeys GetTenant ListPermits GetShedding WatchShedding TopShed Explain WatchEvents ListEvents ListConsumers ListFinished GetUsage ListBudgets"
+		tenantRead = " ListEntries GetEntry ListDead ListGroups ListPausedGroups ListPausedKeys GetTenant ListPermits GetShedding WatchShedding TopShed Explain WatchEvents ListEvents ListConsumers ListFinished GetUsage ListBudgets"
 		poolRead   = " QueueHealth LaneHistory ListTenants ListWorkers GetPool"
 		policyRead = " GetPolicy ListRevisions"
 		members    = " ListMembers ServerReflectionInfo"

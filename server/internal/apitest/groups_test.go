@@ -1,12 +1,14 @@
 package apitest
 
 import (
+	"cmp"
 	"slices"
 	"strings"
 	"testing"
 
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
+	"google.golang.org/protobuf/proto"
 
 	admitv1 "github.com/admitd/admit/proto/admit/v1"
 )
@@ -43,5 +45,36 @@ func TestPausedGroupsArePaged(t *testing.T) {
 		if !slices.Equal(got, want) {
 			t.Errorf("tenant %q: got %q, want %q", tenant, got, want)
 		}
+	}
+}
+
+func TestGroupsArePaged(t *testing.T) {
+	h, _ := startWithPolicy(t)
+	jobs := []*admitv1.EntrySpec{
+		{Tenant: "acme", Key: "1", Group: "june"}, {Tenant: "acme", Key: "2", Group: "june"}, {Tenant: "acme", Key: "3", Group: "july"},
+		{Tenant: "globex", Key: "1", Group: "may"},
+	}
+	if _, err := h.Due.Schedule(Soon(t), &admitv1.ScheduleRequest{Pool: "email", Entries: jobs}); err != nil {
+		t.Fatal(err)
+	}
+	req := &admitv1.ListGroupsRequest{Pool: "email", Tenant: "acme", PageSize: 1}
+	for i, want := range []*admitv1.Group{{Name: "july", Queued: 1}, {Name: "june", Queued: 2}} {
+		page, err := h.Due.ListGroups(Soon(t), req)
+		if err != nil || len(page.GetGroups()) != 1 || !proto.Equal(page.GetGroups()[0], want) || (page.GetNextPageToken() == "") != (i == 1) {
+			t.Fatalf("page %d: got %v, %v, want %v", i, page, err, want)
+		}
+		req.PageToken = cmp.Or(page.GetNextPageToken(), req.GetPageToken())
+	}
+	for name, bad := range map[string]*admitv1.ListGroupsRequest{
+		"another tenant's token": {Pool: "email", Tenant: "globex", PageToken: req.GetPageToken()}, "no tenant": {Pool: "email"},
+	} {
+		if _, err := h.Due.ListGroups(Soon(t), bad); status.Code(err) != codes.InvalidArgument {
+			t.Errorf("%s: got %v", name, err)
+		}
+	}
+
+	page, err := h.Due.ListEntries(Soon(t), &admitv1.ListEntriesRequest{Pool: "email", Group: "july"})
+	if err != nil || len(page.GetEntries()) != 1 || page.GetEntries()[0].GetKey() != "3" {
+		t.Errorf("the jobs of july: got %v, %v", page, err)
 	}
 }

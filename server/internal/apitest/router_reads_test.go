@@ -51,6 +51,9 @@ func TestAllReadsAskTheLeader(t *testing.T) {
 		"GetTenant": func(ctx context.Context, stale bool) (proto.Message, error) {
 			return p.Status.GetTenant(ctx, &admitv1.GetTenantRequest{Pool: "email", Tenant: "acme", Stale: stale})
 		},
+		"ListGroups": func(ctx context.Context, stale bool) (proto.Message, error) {
+			return p.Due.ListGroups(ctx, &admitv1.ListGroupsRequest{Pool: "email", Tenant: "acme", Stale: stale})
+		},
 		"ListPausedGroups": func(ctx context.Context, stale bool) (proto.Message, error) {
 			return p.Due.ListPausedGroups(ctx, &admitv1.ListPausedGroupsRequest{Pool: "email", Stale: stale})
 		},

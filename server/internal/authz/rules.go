@@ -73,6 +73,7 @@ var rules = map[string]Rule{
 	admitv1.DueWorkService_ListDead_FullMethodName:         read,
 	admitv1.StatusService_GetTenant_FullMethodName:         read,
 	admitv1.StatusService_ListPermits_FullMethodName:       read,
+	admitv1.DueWorkService_ListGroups_FullMethodName:       read,
 	admitv1.DueWorkService_ListPausedGroups_FullMethodName: read,
 	admitv1.PolicyService_ListPausedKeys_FullMethodName:    read,
 	admitv1.StatusService_GetShedding_FullMethodName:       read,

@@ -127,6 +127,8 @@ func (c *check) request(req any) {
 		c.filter(r.GetPool(), &r.Tenant)
 	case *admitv1.ListPermitsRequest:
 		c.filter(r.GetPool(), &r.Tenant)
+	case *admitv1.ListGroupsRequest:
+		c.filter(r.GetPool(), &r.Tenant)
 	case *admitv1.ListPausedGroupsRequest:
 		c.filter(r.GetPool(), &r.Tenant)
 	case *admitv1.ListPausedKeysRequest:

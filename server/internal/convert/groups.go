@@ -5,6 +5,43 @@ import (
 	admitv1 "github.com/admitd/admit/proto/admit/v1"
 )
 
+// ProgressListing is a request for one group of a tenant, or for a page of them.
+type ProgressListing struct {
+	Pool, Tenant, Group, After string
+	Size                       int
+}
+
+func ReadListGroups(in *admitv1.ListGroupsRequest) (ProgressListing, error) {
+	c := NewChecker()
+	l := ProgressListing{
+		Pool: c.name("pool", in.GetPool()), Tenant: c.identity("tenant", in.GetTenant()), Group: c.optional(c.identity, "group", in.GetGroup()),
+		Size: c.orDefault("page_size", in.GetPageSize(), MaxItems, defaultPage),
+	}
+	if token := in.GetPageToken(); token != "" {
+		after, ok := openPage(progressKind, l.scope(), token)
+		if !ok {
+			c.Fail("page_token", invalidPage)
+		}
+		l.After = string(after)
+	}
+	return l, c.Err()
+}
+
+func (l ProgressListing) scope() []byte { return []byte(l.Pool + "\x00" + l.Tenant + "\x00" + l.Group) }
+
+// WriteGroups builds a page of up to l.Size groups. An extra row means that another page follows.
+func WriteGroups(index uint64, l ProgressListing, rows []admission.GroupProgress) *admitv1.ListGroupsResponse {
+	out := &admitv1.ListGroupsResponse{LogIndex: index}
+	if len(rows) > l.Size {
+		rows = rows[:l.Size]
+		out.NextPageToken = sealPage(progressKind, l.scope(), []byte(rows[l.Size-1].Name))
+	}
+	for _, g := range rows {
+		out.Groups = append(out.Groups, &admitv1.Group{Name: g.Name, Queued: g.Queued, Running: g.Running, Dead: g.Dead, Paused: g.Paused})
+	}
+	return out
+}
+
 // GroupListing is a request for a page of paused groups.
 type GroupListing struct {
 	Filter admission.GroupFilter

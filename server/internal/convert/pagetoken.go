@@ -22,6 +22,7 @@ const (
 	tenantKind    = 't'
 	permitKind    = 'l'
 	groupKind     = 'g'
+	progressKind  = 'G'
 	usageKind     = 'u'
 	finishedKind  = 'f'
 	pausedKeyKind = 'k'
@@ -175,6 +176,9 @@ func entryScope(f admission.ListFilter) []byte {
 	}
 	if f.Retrying {
 		scope = append(scope, 1)
+	}
+	if f.Group != "" {
+		scope = append(scope, "\x02"+f.Group+"\x00"...)
 	}
 	return appendExact(append(scope, f.KeyPrefix...), f.ExactKey)
 }

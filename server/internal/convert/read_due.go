@@ -101,6 +101,7 @@ func ReadListEntries(in *admitv1.ListEntriesRequest) (Listing, error) {
 			Pool:   c.name("pool", in.GetPool()),
 			Tenant: c.optional(c.identity, "tenant", in.GetTenant()),
 			Lane:   c.optional(c.name, "lane", in.GetLane()),
+			Group:  c.optional(c.identity, "group", in.GetGroup()),
 
 			KeyPrefix:   c.optional(c.identity, "key_prefix", in.GetKeyPrefix()),
 			ExactKey:    c.exactKey("exact_key", in),

@@ -33,7 +33,7 @@ var listedStates = map[string]admitv1.EntryState{
 
 func (a *app) dueListCommand() *cobra.Command {
 	var f cli.ListFlags
-	var state, keyPrefix string
+	var state, group, keyPrefix string
 	var retrying bool
 	cmd := &cobra.Command{
 		Use:     "list POOL",
@@ -45,6 +45,7 @@ func (a *app) dueListCommand() *cobra.Command {
 	flags := cmd.Flags()
 	flags.StringVar(&f.Tenant, "tenant", "", "filter by tenant")
 	flags.StringVar(&f.Lane, "lane", "", "filter by lane")
+	flags.StringVar(&group, "group", "", "filter by group")
 	flags.StringVar(&f.Before, "before", "", "only jobs due before this time, such as 2030-01-31T12:00:00Z")
 	flags.StringVar(&state, "state", "", "filter by state: QUEUED or CLAIMED")
 	flags.BoolVar(&retrying, "retrying", false, "only jobs that wait for a retry after a failure or a 429")
@@ -52,7 +53,7 @@ func (a *app) dueListCommand() *cobra.Command {
 	flags.IntVar(&f.Limit, "limit", 100, "maximum number of results; 0 for all")
 	cli.Complete(cmd, "state", "QUEUED", "CLAIMED")
 	cmd.RunE = a.Connects(func(ctx context.Context, c *client.Client, cmd *cobra.Command, args []string) error {
-		req := &admitv1.ListEntriesRequest{Pool: args[0], Tenant: f.Tenant, Lane: f.Lane, KeyPrefix: keyPrefix, State: listedStates[state], Retrying: retrying}
+		req := &admitv1.ListEntriesRequest{Pool: args[0], Tenant: f.Tenant, Lane: f.Lane, Group: group, KeyPrefix: keyPrefix, State: listedStates[state], Retrying: retrying}
 		if state != "" && req.GetState() == admitv1.EntryState_ENTRY_STATE_UNSPECIFIED {
 			return &cli.UsageError{Problem: fmt.Sprintf(`--state: expected QUEUED or CLAIMED, got %q; "dead list" has the dead entries`, state)}
 		}

@@ -14,8 +14,36 @@ import (
 
 func (a *app) groupCommand() *cobra.Command {
 	cmd := a.pausableCommand("group", "TENANT GROUP", "acme run-1")
-	cmd.Short = "Pause and resume groups, and list the paused ones"
-	cmd.AddCommand(a.groupListCommand())
+	cmd.Short = "Show the progress of groups, and pause and resume them"
+	cmd.AddCommand(a.groupProgressCommand(), a.groupListCommand())
+	return cmd
+}
+
+func (a *app) groupProgressCommand() *cobra.Command {
+	var f cli.ListFlags
+	cmd := &cobra.Command{
+		Use:   "progress POOL TENANT [GROUP]",
+		Short: "Count a group's queued, running and dead jobs",
+		Long: `Count a group's queued, running and dead jobs. Without GROUP, list each of the
+tenant's groups that has jobs. Queued jobs include those that are not due yet,
+or wait for a retry. Jobs that are done or cancelled are not counted.`,
+		Example: "  admitctl group progress email acme june",
+		Args:    cobra.RangeArgs(2, 3),
+	}
+	cmd.Flags().IntVar(&f.Limit, "limit", 100, "maximum number of results; 0 for all")
+	cmd.RunE = a.Connects(func(ctx context.Context, c *client.Client, _ *cobra.Command, args []string) error {
+		req := &admitv1.ListGroupsRequest{Pool: args[0], Tenant: args[1]}
+		if len(args) == 3 {
+			req.Group = args[2]
+		}
+		return cli.PrintList(ctx, a.App, &f, c.DueWork().ListGroups, req, func(w io.Writer, page *admitv1.ListGroupsResponse) {
+			cli.Table(w, "GROUP QUEUED RUNNING DEAD PAUSED", func(row func(...any)) {
+				for _, g := range page.GetGroups() {
+					row(g.GetName(), g.GetQueued(), g.GetRunning(), g.GetDead(), g.GetPaused())
+				}
+			})
+		})
+	})
 	return cmd
 }
 

@@ -170,10 +170,11 @@ class RunEntriesNowResponse(_message.Message):
     def __init__(self, made_due: _Optional[int] = ..., next_page_token: _Optional[str] = ..., examples: _Optional[_Iterable[_Union[_entry_pb2.Entry, _Mapping]]] = ..., decided: _Optional[_Union[_log_position_pb2.LogPosition, _Mapping]] = ...) -> None: ...
 
 class ListEntriesRequest(_message.Message):
-    __slots__ = ("pool", "tenant", "lane", "due_before", "page_size", "page_token", "stale", "state", "key_prefix", "exact_key", "retrying", "failure_code")
+    __slots__ = ("pool", "tenant", "lane", "group", "due_before", "page_size", "page_token", "stale", "state", "key_prefix", "exact_key", "retrying", "failure_code")
     POOL_FIELD_NUMBER: _ClassVar[int]
     TENANT_FIELD_NUMBER: _ClassVar[int]
     LANE_FIELD_NUMBER: _ClassVar[int]
+    GROUP_FIELD_NUMBER: _ClassVar[int]
     DUE_BEFORE_FIELD_NUMBER: _ClassVar[int]
     PAGE_SIZE_FIELD_NUMBER: _ClassVar[int]
     PAGE_TOKEN_FIELD_NUMBER: _ClassVar[int]
@@ -186,6 +187,7 @@ class ListEntriesRequest(_message.Message):
     pool: str
     tenant: str
     lane: str
+    group: str
     due_before: _timestamp_pb2.Timestamp
     page_size: int
     page_token: str
@@ -195,7 +197,7 @@ class ListEntriesRequest(_message.Message):
     exact_key: bool
     retrying: bool
     failure_code: str
-    def __init__(self, pool: _Optional[str] = ..., tenant: _Optional[str] = ..., lane: _Optional[str] = ..., due_before: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., page_size: _Optional[int] = ..., page_token: _Optional[str] = ..., stale: _Optional[bool] = ..., state: _Optional[_Union[_entry_pb2.EntryState, str]] = ..., key_prefix: _Optional[str] = ..., exact_key: _Optional[bool] = ..., retrying: _Optional[bool] = ..., failure_code: _Optional[str] = ...) -> None: ...
+    def __init__(self, pool: _Optional[str] = ..., tenant: _Optional[str] = ..., lane: _Optional[str] = ..., group: _Optional[str] = ..., due_before: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., page_size: _Optional[int] = ..., page_token: _Optional[str] = ..., stale: _Optional[bool] = ..., state: _Optional[_Union[_entry_pb2.EntryState, str]] = ..., key_prefix: _Optional[str] = ..., exact_key: _Optional[bool] = ..., retrying: _Optional[bool] = ..., failure_code: _Optional[str] = ...) -> None: ...
 
 class ListEntriesResponse(_message.Message):
     __slots__ = ("entries", "next_page_token", "log_index", "age")
@@ -320,6 +322,48 @@ class PurgeDeadResponse(_message.Message):
     next_page_token: str
     decided: _log_position_pb2.LogPosition
     def __init__(self, purged: _Optional[int] = ..., next_page_token: _Optional[str] = ..., decided: _Optional[_Union[_log_position_pb2.LogPosition, _Mapping]] = ...) -> None: ...
+
+class ListGroupsRequest(_message.Message):
+    __slots__ = ("pool", "tenant", "group", "page_size", "page_token", "stale")
+    POOL_FIELD_NUMBER: _ClassVar[int]
+    TENANT_FIELD_NUMBER: _ClassVar[int]
+    GROUP_FIELD_NUMBER: _ClassVar[int]
+    PAGE_SIZE_FIELD_NUMBER: _ClassVar[int]
+    PAGE_TOKEN_FIELD_NUMBER: _ClassVar[int]
+    STALE_FIELD_NUMBER: _ClassVar[int]
+    pool: str
+    tenant: str
+    group: str
+    page_size: int
+    page_token: str
+    stale: bool
+    def __init__(self, pool: _Optional[str] = ..., tenant: _Optional[str] = ..., group: _Optional[str] = ..., page_size: _Optional[int] = ..., page_token: _Optional[str] = ..., stale: _Optional[bool] = ...) -> None: ...
+
+class ListGroupsResponse(_message.Message):
+    __slots__ = ("groups", "next_page_token", "log_index", "age")
+    GROUPS_FIELD_NUMBER: _ClassVar[int]
+    NEXT_PAGE_TOKEN_FIELD_NUMBER: _ClassVar[int]
+    LOG_INDEX_FIELD_NUMBER: _ClassVar[int]
+    AGE_FIELD_NUMBER: _ClassVar[int]
+    groups: _containers.RepeatedCompositeFieldContainer[Group]
+    next_page_token: str
+    log_index: int
+    age: _duration_pb2.Duration
+    def __init__(self, groups: _Optional[_Iterable[_Union[Group, _Mapping]]] = ..., next_page_token: _Optional[str] = ..., log_index: _Optional[int] = ..., age: _Optional[_Union[datetime.timedelta, _duration_pb2.Duration, _Mapping]] = ...) -> None: ...
+
+class Group(_message.Message):
+    __slots__ = ("name", "queued", "running", "dead", "paused")
+    NAME_FIELD_NUMBER: _ClassVar[int]
+    QUEUED_FIELD_NUMBER: _ClassVar[int]
+    RUNNING_FIELD_NUMBER: _ClassVar[int]
+    DEAD_FIELD_NUMBER: _ClassVar[int]
+    PAUSED_FIELD_NUMBER: _ClassVar[int]
+    name: str
+    queued: int
+    running: int
+    dead: int
+    paused: bool
+    def __init__(self, name: _Optional[str] = ..., queued: _Optional[int] = ..., running: _Optional[int] = ..., dead: _Optional[int] = ..., paused: _Optional[bool] = ...) -> None: ...
 
 class ListPausedGroupsRequest(_message.Message):
     __slots__ = ("pool", "tenant", "skip_empty", "page_size", "page_token", "stale")
