@@ -48,8 +48,8 @@ func (r *fileReader) doubt(text string) { r.note(text).doubt = true }
 
 func (r *fileReader) noteOtherLine(line string) {
 	r.note("left out, not requests")
-	if r.format.proxy && strings.Contains(line, "dropped log lines") {
-		r.doubt("calls may be missing, since the proxy reports dropped log lines")
+	if dropsLines.MatchString(line) {
+		r.doubt("requests may be missing, since the logger reports dropped log lines")
 	}
 }
 

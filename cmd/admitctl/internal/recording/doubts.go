@@ -5,8 +5,8 @@ import (
 	"slices"
 )
 
-// countColumns are those in which exports say how many requests a row sums up.
-var countColumns = []string{"num_model_requests", "n_requests", "num_requests", "request_count", "requests", "count"}
+// countColumns are those in which exports say how many requests a row sums up, or stands for as a sample.
+var countColumns = []string{"num_model_requests", "n_requests", "num_requests", "request_count", "requests", "count", "sample_rate", "samplerate", "sampleinterval"}
 
 // doubts returns the reasons why the file's requests may differ from the real ones.
 func (r *fileReader) doubts() (all []string) {

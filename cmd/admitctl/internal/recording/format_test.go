@@ -55,7 +55,7 @@ var readable = append(productionLogs, []readableFile{
 	{"call records", lines("Jan 31 host admitd[1]: "+served, call+"tenant=a"+refused, call+"status=401 wait_ms=0 duration_ms=0 pool=llm",
 		strings.Replace(served, "llm", "mail", 1), `level=ERROR msg="dropped log lines that could not be written"`), "meter:money.budget key:user",
 		"0s a category:big cost:1000 actual:300 costs:money.budget=80 actuals:money.budget=20 keys:user=2:ab for:2s; 3s a cost:50 actual:15 costs:money.budget=8 actuals:money.budget=2 for:2s",
-		"served calls: 1 line|never asked for a permit: 1 line|another pool: 1 line|calls may be missing"},
+		"served calls: 1 line|never asked for a permit: 1 line|another pool: 1 line|requests may be missing"},
 	{"refused calls go by their tenant", lines(served, strings.NewReplacer("tenant=a", "tenant=b", "total=300", "total=900").Replace(served), call+"tenant=b"+refused, call+"tenant=c"+refused),
 		"duration= category=", "0s a cost:1000 actual:300; 0s b cost:1000 actual:900; 3s b cost:50 actual:45; 3s c cost:50 actual:30", ""},
 	{"only refused calls", call + "tenant=a" + refused, "", "3s a cost:50", ""},

@@ -36,19 +36,27 @@ func (r *fileReader) readLines(ctx context.Context, text io.Reader, title int) e
 		if err := r.checkpoint(ctx); err != nil {
 			return err
 		}
+		r.times, r.repeatsLast = 1, false
 		line, shared := r.withoutPrefixes(&r.outer, lines.Text())
 		if line == "" {
+			if err := r.repeatLast(); err != nil {
+				return err
+			}
 			continue
 		}
 		r.table.clearRow()
 		known := len(r.table.seen)
 		line, err := r.splitLine(line)
 		mixed, mayBeOther := r.format.isRequest != nil, shared || r.line <= title
+		r.previous.current = r.previous.current && errors.Is(err, errDirective)
 		switch {
 		case errors.Is(err, errDirective):
-			continue
+			err = r.repeatLast()
 		case err == nil && (!mixed || r.format.isRequest(r.table)):
 			err = r.addRow()
+			if err == nil && r.previous.current && r.times > 1 {
+				err = r.repeat(r.times - 1)
+			}
 		case err == nil, errors.Is(err, errOtherLine) && (mixed || (mayBeOther && !requestPart.MatchString(line)) || serverMessage.MatchString(line)):
 			r.table.forgetAfter(known)
 			err = r.skipMessage(line, scratch)
@@ -75,12 +83,29 @@ func (r *fileReader) skipMessage(line string, scratch *table) error {
 	return nil
 }
 
-// withoutPrefixes is prefixes.remove, except with --pattern, which describes the whole line.
-func (r *fileReader) withoutPrefixes(p *prefixes, line string) (_ string, shared bool) {
+// withoutPrefixes is prefixes.remove, except with --pattern, which describes the whole line. It also unfolds a
+// logger's line for repeats, and notes their number.
+func (r *fileReader) withoutPrefixes(p *prefixes, whole string) (_ string, shared bool) {
 	if r.pattern != nil {
-		return trim(line), false
+		p, whole = new(prefixes), trim(whole)
+		if !strings.Contains(whole, " repeated ") {
+			return whole, false
+		}
 	}
-	return p.remove(line)
+	line, shared := p.remove(whole)
+	message, times := cutRepeats(line)
+	if message != line {
+		r.times, r.repeatsLast = times, message == ""
+	}
+	switch {
+	case r.pattern == nil:
+		return message, shared
+	case message == line:
+		return whole, false
+	case message == "":
+		return "", false
+	}
+	return strings.TrimSuffix(whole, line) + message, false
 }
 
 func splitJSON(t *table, line string) error {
