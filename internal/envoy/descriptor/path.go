@@ -18,11 +18,15 @@ const PathKey = "path"
 
 // withFoldedPaths returns the descriptor with its paths folded. byKey makes Envoy's value of PathKey a path too.
 func withFoldedPaths(d []Entry, byKey bool) []Entry {
+	isPath := func(e Entry) bool { return e.Path || (byKey && e.Key == PathKey && !e.Exact) }
+	if !slices.ContainsFunc(d, isPath) {
+		return d
+	}
 	folded := slices.Clone(d)
 	for i, e := range d {
 		if e.Path {
 			folded[i].Value = FoldPath(e.Value)
-		} else if byKey && e.Key == PathKey && !e.Exact {
+		} else if isPath(e) {
 			folded[i].Value, folded[i].Path = FoldPath(DecodePath(e.Value)), true
 		}
 	}
