@@ -21,7 +21,7 @@ func (a *app) tenantTagCommand() *cobra.Command {
 for a file that was uploaded without the proxy, or for an ID in a provider's
 webhook. The tenant can then read and delete that object, and a tag cannot be
 revoked. The command does not contact the provider.`,
-		Example: "  admitctl tenant tag llm acme file-abc123",
+		Example: "  admitctl tenant tag email acme file-abc123",
 		Args:    cobra.MinimumNArgs(3),
 		RunE: a.Calls(func(ctx context.Context, c *client.Client, _ *cobra.Command, args []string) error {
 			pool, tenant, names := args[0], args[1], args[2:]
