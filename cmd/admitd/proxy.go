@@ -14,6 +14,7 @@ import (
 	"github.com/admitd/admit/cmd/admitd/internal/node"
 	"github.com/admitd/admit/cmd/admitd/internal/proxy"
 	"github.com/admitd/admit/cmd/admitd/internal/reload"
+	"github.com/admitd/admit/internal/policy"
 )
 
 const aboutProxy = `Put an HTTP API behind admit, without changing its callers. Each request waits for
@@ -143,18 +144,21 @@ func checkStart(cfg config.Proxy) error {
 	return errors.Join(proxy.Check(cfg.Config), checkEmbeddedNode(cfg))
 }
 
-// checkEmbeddedNode checks the node's settings, and the routes' prices against its policy file.
+// checkEmbeddedNode checks the node's settings, and the routes against its policy file.
 func checkEmbeddedNode(cfg config.Proxy) error {
 	wrong := node.Check(cfg.Node())
-	policy, _ := node.LoadPolicy(cfg.PolicyFile) // Check has reported the error
+	loaded, _ := node.LoadPolicy(cfg.PolicyFile) // Check has reported the error
 	meters := map[string][]string{}
-	for _, pool := range policy.Pools {
+	for _, pool := range loaded.Pools {
 		for _, b := range pool.Buckets {
 			meters[pool.Name] = append(meters[pool.Name], b.Meter)
 		}
 	}
 	for _, r := range cfg.Routes {
 		wrong = errors.Join(wrong, r.CheckPrices(meters[r.Pool]))
+	}
+	if cfg.PolicyFile != "" { // without one, the stored policy may be any
+		wrong = errors.Join(wrong, proxy.CheckCountable(policy.ToProto(loaded), cfg.Routes))
 	}
 	return wrong
 }

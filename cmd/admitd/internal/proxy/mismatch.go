@@ -13,6 +13,19 @@ import (
 	admitv1 "github.com/admitd/admit/proto/admit/v1"
 )
 
+// CheckCountable returns an error if the policy has a limit that the routes cannot count. It needs no cluster.
+func CheckCountable(policy *admitv1.Policy, routes []Route) (err error) {
+	var all routing
+	for _, r := range routes {
+		all.routes = append(all.routes, &route{Route: r, name: r.Name()})
+	}
+	groupRoutes(all.routes)
+	for _, p := range policy.GetPools() {
+		err = cmp.Or(err, newPool(&admitv1.GetPoolResponse{Pool: p}, nil).checkCountable(all.routesOf(p.GetName())))
+	}
+	return err
+}
+
 // checkCountable returns an error for a bucket that the routes' calls reach, and that would never count them.
 func (p *pool) checkCountable(routes []*route) error {
 	for _, b := range p.buckets {

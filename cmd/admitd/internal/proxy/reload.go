@@ -116,11 +116,6 @@ func (p *Proxy) install(ctx context.Context, routes []Route, secrets *credential
 		next.routes = append(next.routes, served)
 	}
 	next.groups = groupRoutes(next.routes)
-	for _, g := range next.groups {
-		for _, r := range g {
-			r.group = g
-		}
-	}
 	for name, w := range next.pools {
 		if err := w.checkRoutes(ctx, next.routesOf(name)); err != nil {
 			if p.cfg.Embedded && len(old.routes) == 0 { // the node stops with the proxy, so admitctl cannot reach it

@@ -21,6 +21,11 @@ func groupRoutes(routes []*route) (groups []routeGroup) {
 			groups = append(groups, routeGroup{r})
 		}
 	}
+	for _, g := range groups {
+		for _, r := range g {
+			r.group = g
+		}
+	}
 	return groups
 }
 
