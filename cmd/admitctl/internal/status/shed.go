@@ -203,20 +203,25 @@ func shedPage(w io.Writer, s *admitv1.Shedding) {
 	}
 }
 
-// heldTable prints the tenants whose work is held back. The PAUSED-GROUP column appears only if some
-// row needs it.
+// heldTable prints the tenants whose work is held back. The columns CATEGORY and PAUSED-GROUP appear only if some
+// row needs them.
 func heldTable(w io.Writer, held []*admitv1.HeldTenant) {
 	head := "TENANT LANE REASON DUE WAITING OLDEST RETRY"
-	groups := slices.ContainsFunc(held, func(h *admitv1.HeldTenant) bool { return h.GetPausedGroup() != "" })
-	if groups {
-		head += " PAUSED-GROUP"
+	var optional []func(*admitv1.HeldTenant) string
+	for _, column := range []struct {
+		name string
+		cell func(*admitv1.HeldTenant) string
+	}{{"CATEGORY", (*admitv1.HeldTenant).GetCategory}, {"PAUSED-GROUP", (*admitv1.HeldTenant).GetPausedGroup}} {
+		if slices.ContainsFunc(held, func(h *admitv1.HeldTenant) bool { return column.cell(h) != "" }) {
+			head, optional = head+" "+column.name, append(optional, column.cell)
+		}
 	}
 	cli.Table(w, head, func(row func(...any)) {
 		for _, h := range held {
 			cells := []any{h.GetTenant(), h.GetLane(), cli.APIName(h.GetReason(), "REASON_"), h.GetDue(), h.GetWaiting(),
 				cli.Rough(h.GetOldestAge()), cli.Rough(h.GetRetryAfter())}
-			if groups {
-				cells = append(cells, h.GetPausedGroup())
+			for _, cell := range optional {
+				cells = append(cells, cell(h))
 			}
 			row(cells...)
 		}
