@@ -11,6 +11,7 @@ import (
 
 	"github.com/admitd/admit/client"
 	"github.com/admitd/admit/internal/auth/loopback"
+	"github.com/admitd/admit/internal/failover"
 	"github.com/admitd/admit/internal/input"
 )
 
@@ -50,6 +51,7 @@ func (c *connection) Dial(opts ...client.Option) (*client.Client, error) {
 	if err != nil {
 		return nil, err
 	}
+	opts = append(opts, client.WithDialOptions(failover.ReadFromServing(c.Addr)...))
 	conn, err := client.Dial(c.Addr, append(security, opts...)...)
 	if err != nil {
 		return nil, fmt.Errorf("address %q: %w", c.Addr, err)
