@@ -6,7 +6,7 @@
 //   - [Client.Acquire], [Client.Renew] and [Client.Release] manage a permit by hand and
 //     retry transient failures. See the RequestID field of [Work] for idempotency.
 //   - [Client.Schedule] adds jobs, and a [Worker] claims and handles them when they are due.
-//     [Client.RunNow] makes one due at once.
+//     [Client.RunNow] makes one due at once. See also [Client.ListJobs], [Client.CancelJobs] and [Client.Group].
 //   - [WithTLS] and [WithToken] configure encryption and authentication.
 //     [DialEnv] reads them and the address from the environment.
 //   - Concurrent calls share one stream where the server supports it; see [WithSession].

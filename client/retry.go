@@ -153,7 +153,7 @@ func hadNoEffect(err error) bool {
 }
 
 // makeAbortedRetryable makes an unknown outcome retryable, by turning ABORTED into UNAVAILABLE. It is for
-// work that only takes bucket tokens, where taking them twice is acceptable.
+// calls whose repeat does no harm: work that only takes bucket tokens, and cancelling jobs by filter.
 func makeAbortedRetryable(err error) error {
 	if status.Code(err) != codes.Aborted {
 		return err

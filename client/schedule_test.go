@@ -94,3 +94,28 @@ func TestRunNowRetriesOnlyACallWithoutEffect(t *testing.T) {
 		})
 	}
 }
+
+func (f *fakeScheduler) CancelEntries(_ context.Context, r *admitv1.CancelEntriesRequest) (*admitv1.CancelEntriesResponse, error) {
+	f.ids = append(f.ids, r.GetPageToken())
+	if n := len(f.ids); n <= len(f.errs) && f.errs[n-1] != nil {
+		return nil, f.errs[n-1]
+	}
+	next := map[string]string{"": "second", "second": "third"}
+	return &admitv1.CancelEntriesResponse{Cancelled: 250, NextPageToken: next[r.GetPageToken()]}, nil
+}
+
+func TestCancelJobsRepeatsAPageWhoseOutcomeIsUnknown(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
+		f, n := &fakeScheduler{errs: []error{nil, refusal(codes.Aborted, "OUTCOME_UNKNOWN", 0)}}, newNode()
+		admitv1.RegisterDueWorkServiceServer(n.server, f)
+		n.start()
+		defer n.stop()
+		c := dialled(t, "passthrough:///fake", map[string]*fakeNode{"fake": n})
+		defer c.Close()
+
+		cancelled, err := c.CancelJobs(t.Context(), &admitv1.CancelEntriesRequest{Pool: "email", Group: "june"})
+		if cancelled != 750 || err != nil || !slices.Equal(f.ids, []string{"", "second", "second", "third"}) {
+			t.Errorf("got %d, %v, with the page tokens %q", cancelled, err, f.ids)
+		}
+	})
+}

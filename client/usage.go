@@ -14,22 +14,10 @@ func (c *Client) Usage() admitv1.UsageServiceClient { return c.usage }
 
 // UsageRows yields the rows of a usage report, through all its pages. An error ends it.
 func (c *Client) UsageRows(ctx context.Context, req *admitv1.GetUsageRequest) iter.Seq2[*admitv1.UsageRow, error] {
-	return func(yield func(*admitv1.UsageRow, error) bool) {
-		for req := proto.CloneOf(req); ; {
-			page, err := c.usage.GetUsage(ctx, req)
-			if err != nil {
-				yield(nil, err)
-				return
-			}
-			for _, row := range page.GetRows() {
-				if !yield(row, nil) {
-					return
-				}
-			}
-			req.PageToken = page.GetNextPageToken()
-			if req.PageToken == "" {
-				return
-			}
-		}
-	}
+	return allPages(req.GetPageToken(), func(token string) ([]*admitv1.UsageRow, string, error) {
+		next := proto.CloneOf(req)
+		next.PageToken = token
+		page, err := c.usage.GetUsage(ctx, next)
+		return page.GetRows(), page.GetNextPageToken(), err
+	})
 }

@@ -10,8 +10,9 @@ import { Gate } from './gate/gate';
 import type { MiddlewareOptions } from './gate/options';
 import { Refusals } from './gate/refusals';
 import { Stacked } from './gate/stacked';
-import type { PublishResult, ScheduleResult, UsageRow } from './generated';
+import type { Group, PublishResult, ScheduleResult, UsageRow } from './generated';
 import { getJob, type Job, type JobId, redrive, runNow, waitForJob } from './job';
+import { cancelJobs, type CancelJobsOptions, getGroup, type GroupId, listJobs, type ListJobsOptions, switchGroup } from './job-sets';
 import { deleteTenant, type DeleteTenantOptions, type TenantData } from './delete-tenant';
 import { Keeper } from './keeper';
 import { type Grant, leaseOf, type Permit, stopCause } from './lease';
@@ -132,6 +133,31 @@ export class Client {
    */
   runNow(pool: string, id: WithTenantId<JobId>): Promise<'QUEUED' | 'RUNNING'> {
     return runNow(this.keeper.cluster, pool, withTenantName<JobId>(id));
+  }
+
+  /** Yields the queued and running jobs that match every filter, by due time, or those in `state`. */
+  listJobs(pool: string, options: ListJobsOptions = {}): AsyncGenerator<Job & JobId> {
+    return listJobs(this.keeper.cluster, pool, options);
+  }
+
+  /** Cancels the queued, running and dead jobs that match every filter, and returns how many. Needs a filter, and the admin role. */
+  cancelJobs(pool: string, options: CancelJobsOptions): Promise<number> {
+    return cancelJobs(this.keeper.cluster, pool, options);
+  }
+
+  /** Counts a group's queued, running and dead jobs. Queued jobs include those that are not due yet, or wait for a retry. */
+  group(pool: string, id: WithTenantId<GroupId>): Promise<Group> {
+    return getGroup(this.keeper.cluster, pool, withTenantName<GroupId>(id));
+  }
+
+  /** Holds a group's current and future jobs. Running jobs continue. Needs the admin role. */
+  pauseGroup(pool: string, id: WithTenantId<GroupId>): Promise<void> {
+    return switchGroup(this.keeper.cluster, 'Pause', pool, withTenantName<GroupId>(id));
+  }
+
+  /** Undoes `pauseGroup`. Needs the admin role. */
+  resumeGroup(pool: string, id: WithTenantId<GroupId>): Promise<void> {
+    return switchGroup(this.keeper.cluster, 'Resume', pool, withTenantName<GroupId>(id));
   }
 
   /** Returns a tenant's plan and limits, and what is left of them. It takes no tokens. */

@@ -79,7 +79,7 @@ export async function runNow(cluster: Cluster, pool: string, id: JobId): Promise
   return running ? 'RUNNING' : 'QUEUED';
 }
 
-function fromEntry({ state, attempts, workerId, history, stoppedBy, dueAt, diedAt }: Entry): Job {
+export function fromEntry({ state, attempts, workerId, history, stoppedBy, dueAt, diedAt }: Entry): Job {
   const last = history.at(-1);
   return {
     state: states[state], attempts, workerId: state === 'DEAD' ? (last?.workerId ?? '') : workerId, failureCode: last?.failureCode ?? '',

@@ -19,6 +19,7 @@ from ._errors import (
 )
 from ._events import Event
 from ._job import Job
+from ._job_sets import Group, ListedJob
 from ._limits import BucketLimit
 from ._options import Entry, EventSpec
 from ._permit import Claim, Grant, Permit
@@ -44,8 +45,10 @@ __all__ = [
     "EventsExpired",
     "Exempt",
     "Grant",
+    "Group",
     "Job",
     "LeaseLost",
+    "ListedJob",
     "NotStarted",
     "NothingFound",
     "Permit",

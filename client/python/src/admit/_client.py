@@ -10,7 +10,7 @@ from contextlib import contextmanager
 from datetime import datetime
 from typing import Any, Literal, Self, Unpack
 
-from . import _claims, _delete_tenant, _events, _job, _quota, _schedule, _usage
+from . import _claims, _delete_tenant, _events, _job, _job_sets, _quota, _schedule, _usage
 from ._claim_releases import ThreadEvent
 from ._connection import BaseClient
 from ._errors import AdmitError
@@ -90,6 +90,33 @@ class Client(BaseClient):
         Raises RpcError with the reason ENTRY_NOT_FOUND if the job has finished, was cancelled or is dead.
         """
         return run_blocking(_job.run_now(self._connection.blocking.rpc, pool, tenant, key))
+
+    def list_jobs(
+        self, pool: str, *, state: _job_sets.ListedState | None = None, **filters: Unpack[_job_sets.ListFilter]
+    ) -> Generator[_job_sets.ListedJob]:
+        """Yield the queued and running jobs that match every filter, by due time, or those in `state`."""
+        listing = _job_sets.Listing(pool, state, filters)
+        while listing.more:
+            yield from run_blocking(listing.next_page(self._connection.blocking.rpc))
+
+    def cancel_jobs(self, pool: str, *, dry_run: bool = False, **filters: Unpack[_job_sets.CancelFilter]) -> int:
+        """Cancel the queued, running and dead jobs that match every filter, and return how many.
+
+        At least one filter is required. `dry_run` only counts. Needs the admin role.
+        """
+        return run_blocking(_job_sets.cancel(self._connection.blocking.rpc, pool, dry_run, filters))
+
+    def group(self, pool: str, tenant: str, group: str) -> _job_sets.Group:
+        """Count a group's queued, running and dead jobs."""
+        return run_blocking(_job_sets.progress(self._connection.blocking.rpc, pool, tenant, group))
+
+    def pause_group(self, pool: str, tenant: str, group: str) -> None:
+        """Hold a group's current and future jobs. Running jobs continue. Needs the admin role."""
+        run_blocking(_job_sets.set_paused(self._connection.blocking.rpc, pool, tenant, group, True))
+
+    def resume_group(self, pool: str, tenant: str, group: str) -> None:
+        """Undo `pause_group`. Needs the admin role."""
+        run_blocking(_job_sets.set_paused(self._connection.blocking.rpc, pool, tenant, group, False))
 
     def quota(self, pool: str, tenant: TenantId) -> _quota.Quota:
         """Return a tenant's plan and limits, and what is left of them. It takes no tokens."""

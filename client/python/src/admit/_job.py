@@ -42,10 +42,10 @@ class Job:
 
 
 async def get(rpc: Rpc, pool: str, tenant: str, key: str) -> Job:
-    _check_names(pool=pool, tenant=tenant, key=key)
+    check_names(pool=pool, tenant=tenant, key=key)
     # Look for a stored job first. If the key was scheduled again, its finished record describes the earlier run.
     if entry := await get_entry(rpc, pool, tenant, key):
-        return _from_entry(entry)
+        return from_entry(entry)
     page, _ = await rpc.call(ListFinishedRequest(pool=pool, tenant=tenant, key=key))
     return _from_record(page.jobs[0]) if page.jobs else Job("UNKNOWN")
 
@@ -63,7 +63,7 @@ async def wait(rpc: Rpc, pool: str, tenant: str, key: str, timeout: Duration | N
 
 
 async def redrive(rpc: Rpc, pool: str, tenant: str, key: str) -> bool:
-    _check_names(pool=pool, tenant=tenant, key=key)
+    check_names(pool=pool, tenant=tenant, key=key)
     only = DeadFilter(tenant=tenant, key_prefix=key, exact_key=True)
     request, redriven = RedriveRequest(pool=pool, filter=only), False
     while True:
@@ -75,19 +75,19 @@ async def redrive(rpc: Rpc, pool: str, tenant: str, key: str) -> bool:
 
 
 async def run_now(rpc: Rpc, pool: str, tenant: str, key: str) -> Literal["QUEUED", "RUNNING"]:
-    _check_names(pool=pool, tenant=tenant, key=key)
+    check_names(pool=pool, tenant=tenant, key=key)
     response, _ = await rpc.call(RunNowRequest(pool=pool, tenant=tenant, key=key), repeatable=False)
     return "RUNNING" if response.running else "QUEUED"
 
 
-def _check_names(**names: str) -> None:
+def check_names(**names: str) -> None:
     for name, value in names.items():
         check_type(name, value, str)
         if not value:  # in a filter it would match every job
             raise ValueError(f"{name} must not be empty")
 
 
-def _from_entry(entry: entry_pb2.Entry) -> Job:
+def from_entry(entry: entry_pb2.Entry) -> Job:
     state = _STATES.get(entry.state, "UNKNOWN")
     last = entry.history[-1] if entry.history else entry_pb2.Attempt()
     return Job(

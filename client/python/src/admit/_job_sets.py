@@ -1,0 +1,114 @@
+"""Calls about many jobs: listing and cancelling them by filter, and groups."""
+
+from collections.abc import Mapping
+from dataclasses import dataclass
+from typing import Any, Literal, TypedDict
+
+from ._errors import RpcError
+from ._job import Job, check_names, from_entry
+from ._options import check_type
+from ._rpc import Rpc
+from .v1 import due_work_service_pb2 as pb
+from .v1 import entry_pb2
+
+ListedState = Literal["QUEUED", "RUNNING", "DEAD"]
+
+_PAGE_SIZE = 1000
+_PAGE_TIMEOUT = 30.0  # a page may wait for other lists, and scan the pool
+_STATES = {None: None, "QUEUED": entry_pb2.ENTRY_STATE_QUEUED, "RUNNING": entry_pb2.ENTRY_STATE_CLAIMED}
+
+
+class ListFilter(TypedDict, total=False):
+    tenant: str
+    lane: str
+    group: str
+    key_prefix: str
+    failure_code: str
+
+
+class CancelFilter(TypedDict, total=False):
+    tenant: str
+    category: str
+    group: str
+    key_prefix: str
+
+
+@dataclass(frozen=True, kw_only=True)
+class ListedJob(Job):
+    """A job from `list_jobs`."""
+
+    tenant: str
+    key: str
+
+
+@dataclass(frozen=True)
+class Group:
+    """The progress of a group. Jobs that are done or cancelled are not counted."""
+
+    queued: int  #: Due or not, including those that wait for a retry.
+    running: int
+    dead: int
+    paused: bool
+
+
+class Listing:
+    """Reads a list one page at a time, while there is `more`."""
+
+    def __init__(self, pool: str, state: ListedState | None, filters: Mapping[str, Any]) -> None:
+        _check_filters(ListFilter, pool, filters)
+        self.more, self._group = True, filters.get("group")
+        self._request: pb.ListDeadRequest | pb.ListEntriesRequest
+        if state == "DEAD":  # DeadFilter has no group
+            only = pb.DeadFilter(**{name: value for name, value in filters.items() if name != "group"})
+            self._request = pb.ListDeadRequest(pool=pool, filter=only, page_size=_PAGE_SIZE)
+        elif state in _STATES:
+            self._request = pb.ListEntriesRequest(pool=pool, state=_STATES[state], page_size=_PAGE_SIZE, **filters)
+        else:
+            raise ValueError(f"state: expected QUEUED, RUNNING or DEAD, got {state!r}")
+
+    async def next_page(self, rpc: Rpc) -> list[ListedJob]:
+        page, _ = await rpc.call(self._request, timeout=_PAGE_TIMEOUT)
+        self._request.page_token, self.more = page.next_page_token, bool(page.next_page_token)
+        entries = (entry for entry in page.entries if self._group in (None, entry.group))
+        return [ListedJob(**vars(from_entry(entry)), tenant=entry.tenant, key=entry.key) for entry in entries]
+
+
+async def cancel(rpc: Rpc, pool: str, dry_run: bool, filters: Mapping[str, Any]) -> int:
+    _check_filters(CancelFilter, pool, filters)
+    check_type("dry_run", dry_run, bool)
+    request, cancelled = pb.CancelEntriesRequest(pool=pool, dry_run=dry_run, **filters), 0
+    while True:
+        page, _ = await rpc.call(request)
+        cancelled += page.cancelled
+        if not page.next_page_token:
+            return cancelled
+        request.page_token = page.next_page_token
+
+
+async def progress(rpc: Rpc, pool: str, tenant: str, group: str) -> Group:
+    check_names(pool=pool, tenant=tenant, group=group)
+    page, _ = await rpc.call(pb.ListGroupsRequest(pool=pool, tenant=tenant, group=group))
+    found = page.groups[0]
+    return Group(found.queued, found.running, found.dead, found.paused)
+
+
+async def set_paused(rpc: Rpc, pool: str, tenant: str, group: str, paused: bool) -> None:
+    from .v1.policy_service_pb2 import GroupTarget, PauseRequest, ResumeRequest
+
+    check_names(pool=pool, tenant=tenant, group=group)
+    request = PauseRequest if paused else ResumeRequest
+    try:
+        await rpc.call(request(pool=pool, group=GroupTarget(tenant=tenant, group=group)))
+    except RpcError as error:
+        if error.code == "UNIMPLEMENTED":
+            message = "a sidecar cannot pause or resume a group; connect to the cluster's nodes"
+            raise RpcError(error.code, error.reason, message) from error
+        raise
+
+
+def _check_filters(schema: type, pool: str, filters: Mapping[str, Any]) -> None:
+    """Unlike other options, a filter must not be None: a lookup that found nothing would then select every job."""
+    for name in filters:
+        if name not in schema.__annotations__:
+            raise TypeError(f"unknown filter {name!r}; use one of: {', '.join(schema.__annotations__)}")
+    check_names(pool=pool, **filters)
