@@ -25,7 +25,7 @@ func TestDocsCampaignShowsItsFiles(t *testing.T) {
 		name, text := b.file()
 		shown[name] = text
 	}
-	for _, name := range []string{"email.yaml", "schedule.py", "worker.py", "worker.mts", "main.go"} {
+	for _, name := range []string{"email.yaml", "schedule.py", "progress.py", "worker.py", "worker.mts", "main.go"} {
 		if shown[name] != readPage(t, campaignExample+"/"+name) {
 			t.Errorf("%s does not show %s/%s as it is", campaignPage, campaignExample, name)
 		}

@@ -135,7 +135,7 @@ func (k *task) expect(t *testing.T, c command) {
 
 var (
 	// watchesWorker matches the commands whose output depends on how far a running worker is.
-	watchesWorker = regexp.MustCompile(`^(grep|admitctl bucket paused-keys|admitctl dead list) `)
+	watchesWorker = regexp.MustCompile(`^(grep|admitctl bucket paused-keys|admitctl dead list|python progress.py) `)
 	pausedRow     = regexp.MustCompile(`dead: \d+ (failures, last \w+) +in \S+`)
 	diedAt        = regexp.MustCompile(`(?m)^\d{4}-\S+Z `)
 	hostAndPID    = regexp.MustCompile(` \S+:\d+ `)

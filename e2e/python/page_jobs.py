@@ -174,9 +174,30 @@ def names_a_paused_group(page: Page) -> None:
     expect(panel).to_contain_text("Due jobs of group june wait until it is resumed.")
     shoot(page, folder, "group-tenant")
     act(page, "Resume group june", "Resumed group june.")
-    expect(panel).not_to_contain_text("june")
+    expect(panel).not_to_contain_text("until it is resumed")
+    expect(panel.get_by_role("button", name="Pause group june")).to_be_visible()
     page.get_by_role("button", name="Close").click()
     act(page, "Cancel job offer", "Cancelled job offer.")
+
+
+def shows_the_progress_of_groups(page: Page) -> None:
+    api.kill("mailer", "bounced", "invalid", group="april")
+    token = api.start("mailer", "sending", "worker-1", group="april")
+    api.schedule("mailer", "later-1", "later-2", group="april", due_in="3600s")
+    for week in range(10):
+        api.schedule("mailer", f"digest-{week}", group=f"week-{week}", due_in="3600s")
+    page.goto(url + "#jobs?show=mailer")
+    april = page.get_by_role("table", name="Groups").get_by_role("row", name="april")
+    expect(april.locator("td")).to_have_text(["2", "1", "1", "Pause group"])
+    shoot(page, folder, "group-progress")
+    page.get_by_role("link", name="All groups").click()
+    expect(rows(page)).to_have_count(11)
+    api.send("AdmissionService/Release", {"token": token, "outcome": "OUTCOME_DONE"})
+    expect(april.locator("td")).to_have_text(["2", "0", "1", "Pause group"])
+    shoot(page, folder, "groups")
+    april.get_by_role("link", name="2").click()
+    expect(rows(page)).to_have_text(["later-1", "later-2"])
+    api.call("DueWorkService/CancelEntries", tenant="mailer")
 
 
 def explains_revokes_and_cancels(page: Page) -> None:
@@ -349,6 +370,7 @@ def look(page: Page) -> None:
     explains_revokes_and_cancels(page)
     shows_a_throttled_job(page)
     names_a_paused_group(page)
+    shows_the_progress_of_groups(page)
     pauses_and_resumes(page)
     knows_no_imaginary_tenant(page)
     shows_waits(page)

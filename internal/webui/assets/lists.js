@@ -7,6 +7,7 @@ import { clock } from "./words.js";
 import { go, here, inPool } from "./route.js";
 import { redriveAllButtons } from "./actions.js";
 import { finishedTable, notRecorded, readFinished } from "./finished.js";
+import { groupTable, readGroups } from "./groups.js";
 import { jobTable, permitTable } from "./rows.js";
 import { planNames } from "./settings.js";
 import { readTenants, tenantTable } from "./tenants.js";
@@ -18,7 +19,7 @@ const previous = new Map(); // maps a page token to the previous page's, since t
 const deadFilter = ({ tenant, lane, key, exact_key, code }) => ({ tenant, lane, key_prefix: key, exact_key, failure_code: code });
 const readDead = (r) => read("DueWorkService/ListDead", { pool: r.pool, filter: deadFilter(r), page_size, page_token: r.page });
 const readEntries = (r, state) => read("DueWorkService/ListEntries", {
-  pool: r.pool, tenant: r.tenant, lane: r.lane, key_prefix: r.key, exact_key: r.exact_key, retrying: r.retrying ? true : undefined, state, page_size, page_token: r.page,
+  pool: r.pool, tenant: r.tenant, lane: r.lane, group: r.group, key_prefix: r.key, exact_key: r.exact_key, retrying: r.retrying ? true : undefined, state, page_size, page_token: r.page,
 });
 
 async function readRunning(route) {
@@ -34,11 +35,11 @@ export const lists = new Map(Object.entries({
     table: (_pool, _title, found, none, route) => tenantTable(found, route, none),
   },
   queued: {
-    title: "Queued jobs", order: "by due time", filters: ["key", "tenant", "lane", "retrying"], read: (r) => readEntries(r, "ENTRY_STATE_QUEUED"),
+    title: "Queued jobs", order: "by due time", filters: ["key", "tenant", "lane", "group", "retrying"], read: (r) => readEntries(r, "ENTRY_STATE_QUEUED"),
     table: jobs("key", "tenant", "lane", "due", "attempts", "lock key", "failure code"),
   },
   running: {
-    title: "Running jobs", order: "by due time", filters: ["key", "tenant", "lane"], read: readRunning,
+    title: "Running jobs", order: "by due time", filters: ["key", "tenant", "lane", "group"], read: readRunning,
     table: jobs("key", "tenant", "lane", "due", "running for", "attempts", "lock key", "worker"),
   },
   dead: {
@@ -49,6 +50,10 @@ export const lists = new Map(Object.entries({
     title: "Finished jobs", order: "newest first", filters: ["job", "tenant"],
     read: (r) => readFinished({ pool: r.pool, tenant: r.tenant, key: r.job, page_size, page_token: r.page }),
     table: (_, title, found, none) => found.recorded ? finishedTable(title, found.jobs ?? [], none) : h("p", { class: "none" }, notRecorded()),
+  },
+  groups: {
+    title: "Groups", order: "by name", filters: ["tenant", "group"], read: (r) => readGroups(r, page_size),
+    table: (pool, _title, found, none, route) => groupTable(pool, route.tenant, found.groups ?? [], none),
   },
   workers: {
     title: "Workers", order: "by ID", filters: [], read: readWorkers,
@@ -99,7 +104,7 @@ export function listView(pool, { route, found, policies }, act) {
     pager(route.page, found?.next_page_token));
 }
 
-const labels = { job: "Key", key: "Key starts with", tenant: "Tenant", lane: "Lane", code: "Failure code", search: "ID contains", plan: "Plan", retrying: "Retrying" };
+const labels = { job: "Key", key: "Key starts with", tenant: "Tenant", lane: "Lane", group: "Group", code: "Failure code", search: "ID contains", plan: "Plan", retrying: "Retrying" };
 
 function filters(pool, policy, route, names, act) {
   // A user who may not read the policy gets a text field for the plan instead of a list.

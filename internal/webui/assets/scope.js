@@ -2,7 +2,7 @@
 
 import { readFirst, tenantScope } from "./api.js";
 
-const ownViews = new Set(["tenants", "queued", "running", "dead", "finished", "permits", "usage", "job", "search"]);
+const ownViews = new Set(["tenants", "queued", "running", "dead", "finished", "groups", "permits", "usage", "job", "search"]);
 
 export const mayView = (view) => !tenantScope() || ownViews.has(view);
 

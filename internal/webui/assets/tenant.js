@@ -10,6 +10,7 @@ import { go, here, inPool } from "./route.js";
 import { ahead, limitTable, owed } from "./limits.js";
 import { pauseButton } from "./actions.js";
 import { deleteButton } from "./delete.js";
+import { groupTable, readGroups } from "./groups.js";
 import { creditButton, enrolButton, settingsPart } from "./settings.js";
 import { text, withButtons } from "./rows.js";
 
@@ -46,6 +47,7 @@ export async function refreshTenant() {
     const { pool, name: tenant } = at;
     const status = (await read("StatusService/GetTenant", { pool, tenant })).tenant;
     const { traffic, tenants: [{ held = [] } = {}] = [] } = await read("StatusService/TopShed", { pool, tenant, long_window: true });
+    at.groups = await readGroups({ pool, tenant }, 10);
     // A user with a tenant scope cannot list the pool's lanes.
     Object.assign(at, { status, traffic, lanes: [...new Set([...at.lanes, ...held.map((row) => row.lane), status.share.lane])] });
     at.whys = (await Promise.all(at.lanes.map((lane) => explainLane(at, lane)))).flat();
@@ -86,7 +88,8 @@ const unknown = () => [
 
 const known = () => [
   standing(open.status),
-  open.status.paused_groups && pausedGroups(open.status),
+  open.groups.groups && progress(open.groups),
+  open.status.paused_groups && otherPausedGroups(open.status, open.groups.groups ?? []),
   open.status.buckets && h("section", { "data-key": "quota", class: "why" }, h("h3", {}, "Quota used", h("small", {}, "tokens or money")),
     h("ul", { class: "gauges" }, open.status.buckets.map((b) => gauge(b, open.policy, { tenant: open.status, button: creditButton(open.pool, open.name, b) })))),
   settings(),
@@ -108,10 +111,15 @@ function standing(t) {
       pauseButton(open.pool, { tenant: open.name }, t.paused), deleteButton(open.pool, open.name)));
 }
 
-function pausedGroups({ paused_groups: groups, more_paused_groups: more }) {
-  const rows = groups.map(({ tenant, group, queued }) =>
+const progress = ({ groups, next_page_token: more }) => h("section", { "data-key": "progress", class: "why" }, h("h3", {}, "Groups"),
+  groupTable(open.pool, open.name, groups),
+  more && h("p", { class: "note" }, h("a", { class: "link", href: inPool("groups", { tenant: open.name }) }, "All groups")));
+
+// otherPausedGroups lists the paused groups that have no jobs, or come after the groups that are shown.
+function otherPausedGroups({ paused_groups: groups, more_paused_groups: more }, shown) {
+  const rows = groups.filter(({ group }) => !shown.some(({ name }) => name === group)).map(({ tenant, group, queued }) =>
     ({ key: group, cells: [text(group), count(queued)], buttons: [pauseButton(open.pool, { group: { tenant, group } }, true)] }));
-  return h("section", { "data-key": "groups", class: "why" }, h("h3", {}, "Paused groups"),
+  return (rows.length > 0 || more) && h("section", { "data-key": "groups", class: "why" }, h("h3", {}, "Paused groups"),
     withButtons("Paused groups", [{ name: "group" }, { name: "queued jobs", class: "n" }], rows),
     more && h("p", { class: "note" }, `And ${count(more)} more. To see all, use admitctl group list.`));
 }

@@ -81,7 +81,7 @@ async def cancel(rpc: Rpc, pool: str, dry_run: bool, filters: Mapping[str, Any])
         page, _ = await rpc.call(request)
         cancelled += page.cancelled
         if not page.next_page_token:
-            return cancelled
+            return int(cancelled)
         request.page_token = page.next_page_token
 
 
