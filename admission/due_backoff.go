@@ -20,7 +20,7 @@ func (e *dueJob) adoptPolicy() {
 	if !l.pool.featureLevel.has(jobsFollowPolicy) {
 		return
 	}
-	e.retry, e.maxAttempts = l.retry, cmp.Or(e.givenAttempts, l.retry.Attempts())
+	e.retry, e.maxAttempts = l.retry, cmp.Or(int32(e.givenAttempts), l.retry.Attempts())
 	if (e.recur != nil || e.occurrence != 0) && !l.pool.featureLevel.has(retryUntilOvertaken) {
 		e.maxAttempts = cmp.Or(e.statedAttempts(), policy.LeastRecurringAttempts)
 	}
@@ -35,7 +35,7 @@ func (e *dueJob) adoptPolicy() {
 
 // statedAttempts returns the max_attempts that the job or the policy states, or 0.
 func (e *dueJob) statedAttempts() int32 {
-	return cmp.Or(e.givenAttempts, e.flow().lane.retry.MaxAttempts)
+	return cmp.Or(int32(e.givenAttempts), e.flow().lane.retry.MaxAttempts)
 }
 
 // backoff returns the delay after the job's n-th failed attempt: base·2^(n-1), capped at max. Half is fixed and

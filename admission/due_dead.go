@@ -175,7 +175,8 @@ func (x *dueIndex) revive(e *dueJob, due Wall) {
 	e = x.writeJob(e)
 	x.seq++
 	e.seq, e.first, e.extra = cmp.Or(e.extra.orderSeq, x.seq), due, &next
-	e.state, e.attempts, e.unstarted, e.throttled = jobQueued, 0, 0, 0
+	e.state, e.attempts, e.unstarted = jobQueued, 0, 0
+	e.endThrottleStreak()
 	e.joinOrder()
 	x.queueAgain(e, due)
 }
@@ -240,7 +241,7 @@ func (e *dueJob) keyMatches(prefix string, exact bool) bool {
 	return e.key == prefix || (!exact && strings.HasPrefix(e.key, prefix))
 }
 
-// lastAttempt returns a dead letter's last attempt.
+// lastAttempt returns the last failed attempt of a job that has one, as every dead letter does.
 func (e *dueJob) lastAttempt() *Attempt {
 	h := e.history()
 	return &h[len(h)-1]

@@ -69,12 +69,13 @@ type dueJob struct {
 	// dedupe means that finishing with DONE records a receipt, so that scheduling the key again with Dedupe
 	// is reported as a duplicate.
 	dedupe bool
-	// throttles counts the consecutive 429s that doubled the job's delay. throttled counts all consecutive 429s.
-	throttles uint8
-	throttled uint16
+	// throttles counts the consecutive 429s that doubled the job's delay. throttled counts all consecutive 429s, and
+	// throttledEarlier the run's 429s before those. No decision reads throttledEarlier.
+	throttles                   uint8
+	throttled, throttledEarlier uint16
 	// givenAttempts and given are max_attempts and the due time or delay as the caller sent them. They
 	// identify a repeated Schedule.
-	givenAttempts int32
+	givenAttempts int16 // at most MaxAttempts
 	given         int64
 	// queue is its current queue, or its last one if it is not queued.
 	queue *queue

@@ -95,7 +95,7 @@ func (x *dueIndex) runAgain(e *dueJob, hit bool, next nextRun) {
 	}
 	x.leaveOrder(e)
 	x.seq++
-	e.seq, e.attempts, e.unstarted = x.seq, 0, 0
+	e.seq, e.attempts, e.unstarted, e.throttledEarlier = x.seq, 0, 0, 0
 	e.joinOrder()
 	x.queueNamed(e, extra, namedByDone, next)
 }

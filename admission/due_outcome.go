@@ -43,7 +43,8 @@ func (s *State) finishClaim(ref permitRef, ended Attempt, how claimEnd) {
 	e.adoptPolicy()
 	hurried := e.endHurry()
 	if outcome != OutcomeThrottled {
-		e.throttles, e.throttled = 0, 0
+		e.throttles = 0
+		e.endThrottleStreak()
 	}
 	if outcome == OutcomeNotStarted {
 		if e.unstarted < freeReturns {

@@ -15,7 +15,7 @@ func (x *dueIndex) recur(e *dueJob, hit bool, at Wall) {
 	e.recur = &next
 	x.seq++
 	e.seq = x.seq
-	e.attempts, e.unstarted, e.throttled = 0, 0, 0
+	e.attempts, e.unstarted, e.throttled, e.throttledEarlier = 0, 0, 0, 0
 	e.setExtra(extraOf(e.terms()))
 	e.first = due
 	x.queueAgain(e, due)

@@ -77,6 +77,9 @@ func (s *State) startRerun(old *dueJob, r *rerun, done bool, failed *Attempt) {
 		s.removeJob(old)
 		e = s.queueRerun(old, r, first, 0)
 	}
+	if !done { // the rerun is also its retry
+		e.throttledEarlier = old.totalThrottles()
+	}
 	if due > first {
 		s.due.dequeue(e)
 		s.due.queueAgain(e, due)

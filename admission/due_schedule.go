@@ -169,7 +169,7 @@ func (x *dueIndex) newJob(f *flow, spec *JobSpec, due Wall, seq uint64) *dueJob 
 	attempts := cmp.Or(spec.MaxAttempts, p.retry.MaxAttempts, legacyAttempts)
 	return &dueJob{
 		version: x.version, state: jobQueued,
-		relative: spec.Relative, given: spec.given(), givenAttempts: spec.MaxAttempts,
+		relative: spec.Relative, given: spec.given(), givenAttempts: int16(spec.MaxAttempts),
 		maxAttempts: attempts, retry: p.retry, dedupe: spec.Dedupe, extra: extraOf(spec.terms()),
 		queue: x.queueOf(queueName{flow: f, route: spec.Route, group: spec.Group, keys: x.queueKeys(f.tenant, spec.Key, spec.terms(), spec.Category, seq)}),
 		key:   spec.Key, category: spec.Category,
@@ -196,7 +196,7 @@ func (spec *JobSpec) given() int64 {
 // sameAs reports whether the job was last scheduled with this spec.
 func (e *dueJob) sameAs(spec *JobSpec) bool {
 	return e.category == spec.Category && e.queue.route.name == spec.Route && e.queue.group == spec.Group && e.dedupe == spec.Dedupe &&
-		e.sameRecurrence(spec) && e.relative == spec.Relative && e.given == spec.given() && e.givenAttempts == spec.MaxAttempts &&
+		e.sameRecurrence(spec) && e.relative == spec.Relative && e.given == spec.given() && int32(e.givenAttempts) == spec.MaxAttempts &&
 		e.terms().asScheduled() == spec.terms()
 }
 
@@ -272,7 +272,11 @@ func (s *State) unschedule(op Unschedule) *UnscheduleResult {
 			res.WasClaimed = s.withdraw(e) || res.WasClaimed
 		}
 	}
-	if !found {
+	switch {
+	case found:
+	case s.featureLevel.has(recordDelays):
+		res.Err = s.jobGone(op.Pool, op.Tenant, op.Key)
+	default:
 		res.Err = jobNotFound(op.Pool, op.Tenant, op.Key)
 	}
 	return res

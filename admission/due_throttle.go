@@ -22,6 +22,18 @@ func (x *dueIndex) countThrottle(ref permitRef) {
 	}
 }
 
+// totalThrottles returns all the 429s of the job's current run, or 0 without the recordDelays rule. Like firstDue, the
+// count lasts through retries, snoozes and redrives.
+func (e *dueJob) totalThrottles() uint16 {
+	if !e.flow().lane.pool.featureLevel.has(recordDelays) {
+		return 0
+	}
+	return uint16(min(int(e.throttledEarlier)+int(e.throttled), math.MaxUint16))
+}
+
+// endThrottleStreak restarts the count of consecutive 429s, and keeps the total. The row must be writable.
+func (e *dueJob) endThrottleStreak() { e.throttledEarlier, e.throttled = e.totalThrottles(), 0 }
+
 // defaultMaxRetryAfter is the longest retry_after that a job waits for, unless the policy states a max_pause.
 const defaultMaxRetryAfter = 24 * time.Hour
 

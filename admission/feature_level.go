@@ -157,6 +157,7 @@ var ruleLevels = [ruleCount]FeatureLevel{
 	claimsStateAttempts:   Level10,
 	prepaidCharges:        Level10,
 	missedKeepsLock:       Level10,
+	recordDelays:          Level10,
 }
 
 // has reports whether a rule applies at this level.

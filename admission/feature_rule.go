@@ -305,6 +305,9 @@ const (
 	prepaidCharges
 	// missedKeepsLock: work that found its lock busy when its key had tokens keeps the lock until it has them again.
 	missedKeepsLock
+	// recordDelays: a job counts all the 429s of its run. Its finished record keeps them, its last failure code and its
+	// lane, and Unschedule reports how a finished job ended.
+	recordDelays
 
 	ruleCount
 )

@@ -193,7 +193,7 @@ func (s *State) dropHistory(p *pool, k memoryTable) {
 	case scheduleRequestTable:
 		p.seen.Schedules.Evict(0, 1)
 	case finishedTable:
-		p.finished.Evict()
+		p.finished.Evict(p.laneRank)
 	case idleTenantTable:
 		longest, _ := p.evictable.Min()
 		s.evict(longest.tenant, trimBatch)

@@ -19,7 +19,11 @@ func (s *State) recordFinished(e *dueJob, outcome finished.Outcome, by *permitRo
 	if by != nil {
 		j.WorkerID, j.StartedAt = by.worker, s.w.Add(by.granted.Sub(s.t))
 	}
-	if outcome == finished.Dead {
+	detailed := s.featureLevel.has(recordDelays)
+	if detailed {
+		j.Lane, j.Throttles = e.flow().lane.name, e.totalThrottles()
+	}
+	if outcome == finished.Dead || (detailed && len(e.history()) > 0) {
 		j.FailureCode = e.lastAttempt().failureCode()
 	}
 	t.pool.finished.Add(j)
@@ -54,14 +58,23 @@ func (s *State) recordCancelled(e *dueJob) {
 	}
 }
 
-// jobGone returns the jobNotFound error for a read. If the job is among the finished jobs, the message adds how it
-// ended.
+// jobGone returns the jobNotFound error. If the job is among the finished jobs, it adds how the job ended.
 func (s *State) jobGone(pool, tenant, key string) *Error {
 	err := jobNotFound(pool, tenant, key)
 	if page, _ := s.ListFinished(s.t, pool, FinishedFilter{Tenant: tenant, Key: key}, 1); len(page.Jobs) > 0 {
-		err.Message += "; the job has ended as " + page.Jobs[0].Outcome.String() + ", see admitctl due finished"
+		outcome := page.Jobs[0].Outcome.String()
+		err.Message = "the job has ended as " + outcome + "; see admitctl due finished"
+		err.Meta = append(err.Meta, "outcome", outcome)
 	}
 	return err
+}
+
+// laneRank returns the rank of the lane with that name. A lane that the policy no longer has ranks last.
+func (p *pool) laneRank(name string) int {
+	if l := p.lane(name); l != nil {
+		return l.rank
+	}
+	return MaxLanes
 }
 
 // FinishedPage is the result of ListFinished.

@@ -38,7 +38,7 @@ func TestEveryEndOfAJobIsRecorded(t *testing.T) {
 	want(t, "tenant a", s.finishedJobs(FinishedFilter{Tenant: "a"}), "a/late DEAD 0 admit.deadline_exceeded;a/running CANCELLED 1 w;a/retried DONE 2 w;")
 	s.redrive(Redrive{Limit: 1})
 	s.release(claim())
-	want(t, "redriven", s.finishedJobs(FinishedFilter{Key: "late"}), "a/late DONE 1 w;")
+	want(t, "redriven", s.finishedJobs(FinishedFilter{Key: "late"}), "a/late DONE 1 wadmit.deadline_exceeded;")
 	want(t, "a later page", s.finishedJobs(FinishedFilter{Before: 4}), "b/queued CANCELLED 0 ;a/running CANCELLED 1 w;a/retried DONE 2 w;")
 	s.wait(time.Hour)
 	want(t, "records after max_age", s.pool().finished.Snapshot().Len(), 0)

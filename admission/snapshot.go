@@ -265,7 +265,8 @@ func (im *Image) Digest() uint64 {
 		case FlowRow: // FlowRow and JobRow are hashed under the type names that earlier releases used
 			fmt.Fprintln(h, strings.Replace(fmt.Sprintf("admission.DemandRow %+v", row), " AskingSince:0 TimedOutAt:0}", "}", 1))
 		case JobRow:
-			text := strings.Replace(fmt.Sprintf("admission.EntryRow %+v", row), " Named:0 NamedDelay:0 Hurried:false}", "}", 1)
+			text := strings.Replace(fmt.Sprintf("admission.EntryRow %+v", row), " ThrottledEarlier:0}", "}", 1)
+			text = strings.Replace(text, " Named:0 NamedDelay:0 Hurried:false}", "}", 1)
 			text = strings.Replace(text, " RerunCadence:{Name: Base:0s Factor:0 Max:0s} RerunSeq:0}", "}", 1)
 			text = strings.Replace(text, " Throttled:0}", "}", 1)
 			text = strings.Replace(text, " NoRerun:false", "", 1)
@@ -315,6 +316,9 @@ func (im *Image) Digest() uint64 {
 			fmt.Fprintln(h, strings.Replace(fmt.Sprintf("%T %+v", row, row), " Gaps:0}", "}", 1))
 		case EventRow:
 			fmt.Fprintln(h, strings.Replace(fmt.Sprintf("%T %+v", row, row), " LimitChange:<nil>}", "}", 1))
+		case FinishedRow:
+			text := strings.Replace(fmt.Sprintf("%T %+v", row, row), " Throttles:0 ", " ", 1)
+			fmt.Fprintln(h, strings.Replace(text, " Lane:}}", "}}", 1))
 		case KeyRow:
 			fmt.Fprintf(h, "%T %v\n", row, limit.KeyRow(row))
 		case RequestRow, ReceiptRow: // without the fields of level 3, unless they are set

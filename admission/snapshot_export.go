@@ -108,11 +108,11 @@ func (i jobItem) export() JobRow {
 	row := JobRow{
 		Tenant: e.flow().tenant.num, Key: e.key, Lane: e.flow().lane.name, Route: e.queue.route.name,
 		Category: e.category, Group: e.queue.group, State: uint8(e.state), Delayed: e.delayed,
-		Relative: e.relative, Given: e.given, GivenAttempts: e.givenAttempts,
+		Relative: e.relative, Given: e.given, GivenAttempts: int32(e.givenAttempts),
 		Due: e.due, First: e.first, Seq: e.seq, Attempts: e.attempts, Unstarted: e.unstarted, Throttles: e.throttles, Retry: retry,
 		ClaimIndex: e.claim.index, ClaimPosition: e.claim.position,
 		Letter: e.occurrence, Dedupe: e.dedupe, Track: e.flow().track.name, SizeMeter: e.queue.size.meter, SizeLeast: e.queue.size.least,
-		Follows: e.queue.keys.follows, Throttled: uint32(e.throttled),
+		Follows: e.queue.keys.follows, Throttled: uint32(e.throttled), ThrottledEarlier: uint32(e.throttledEarlier),
 	}
 	if keys := e.queue.keys.keys; keys != e.terms().keys && e.state == jobQueued {
 		row.UnreadKeys, row.QueueKeys = true, keys

@@ -148,7 +148,7 @@ func (r *restorer) addJob(row *JobRow) error {
 	e := &dueJob{
 		state: jobState(row.State), delayed: row.Delayed, relative: row.Relative, unstarted: row.Unstarted, throttles: row.Throttles,
 		attempts: row.Attempts, maxAttempts: row.Retry.MaxAttempts, throttled: uint16(row.Throttled),
-		givenAttempts: row.GivenAttempts, given: row.Given,
+		givenAttempts: int16(row.GivenAttempts), given: row.Given, throttledEarlier: uint16(row.ThrottledEarlier),
 		key: row.Key, category: row.Category, dedupe: row.Dedupe,
 		due: row.Due, first: row.First, seq: row.Seq,
 		claim: permitKey{row.ClaimIndex, row.ClaimPosition},

@@ -369,6 +369,8 @@ type JobRow struct {
 	NamedDelay int32
 	// Hurried means that a RunNow arrived during the claim.
 	Hurried bool
+	// ThrottledEarlier counts the run's 429s before those in Throttled, from Level10.
+	ThrottledEarlier uint32
 }
 
 func (PolicyRow) isRow()      {}

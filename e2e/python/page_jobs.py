@@ -359,6 +359,32 @@ def shows_a_throttled_job(page: Page) -> None:
     api.call("DueWorkService/Unschedule", tenant="limited", key="code")
 
 
+def explains_a_late_job(page: Page) -> None:
+    def run(**release: str) -> None:
+        (claim,) = api.call("AdmissionService/NextDue", tenant="slow", max_wait="30s")["claims"]
+        api.send("AdmissionService/Release", {"token": claim["permit"]["token"], **release})
+
+    token = api.start("slow", "receipt", "worker-1")
+    api.send("AdmissionService/Release", {"token": token, "outcome": "OUTCOME_THROTTLED", "tenant_only": True})
+    run(outcome="OUTCOME_DEAD", failure_code="http.500")
+    page.goto(url + "#jobs/job?tenant=slow&key=receipt")
+    delays = re.compile(r"waited\d.*429s1")
+    expect(page.locator(".job dl")).to_contain_text(delays)
+    page.get_by_role("button", name="Cancel job receipt").click()
+    api.call("DueWorkService/Redrive", filter={"tenant": "slow"})
+    run()
+    page.get_by_role("button", name="Confirm").click()
+    expect(page.get_by_role("dialog")).to_contain_text("the job has ended as DONE")
+    page.get_by_role("button", name="Back").click()
+    expect(page.locator(".job dl")).to_contain_text("last failure codehttp.500")
+    expect(page.locator(".job dl")).to_contain_text(delays)
+    shoot(page, folder, "job-late")
+    page.goto(url + "#jobs/finished?tenant=slow")
+    expect(page.locator("[data-label='outcome']")).to_have_text("done after http.500")
+    expect(page.locator("[data-label='429s']")).to_have_text("1")
+    shoot(page, folder, "finished-late")
+
+
 def look(page: Page) -> None:
     wrong: list[str] = []
     page.on("pageerror", lambda error: wrong.append(str(error)))
@@ -376,6 +402,7 @@ def look(page: Page) -> None:
     shows_waits(page)
     redrives_one_page(page)
     finds_a_finished_job(page)
+    explains_a_late_job(page)
     shows_job_tabs_for_finished_jobs(page)
     charts_follow_the_period(page)
     expect(page.locator("#trouble")).to_be_hidden()

@@ -20,19 +20,19 @@ func (p plainLog) add(j Job, most int) plainLog {
 		j.Seq += p[0].Seq
 	}
 	p = slices.DeleteFunc(p, func(old Job) bool { return old.Tenant == j.Tenant && old.Key == j.Key })
-	if len(p) == most {
+	if lane := slices.DeleteFunc(slices.Clone(p), func(old Job) bool { return old.Lane != j.Lane }); len(lane) == most {
 		held := map[string]int{}
-		for _, old := range p {
+		for _, old := range lane {
 			held[old.Tenant]++
 		}
-		loser := slices.MaxFunc(p, func(a, b Job) int {
+		loser := slices.MaxFunc(lane, func(a, b Job) int {
 			return cmp.Or(cmp.Compare(held[a.Tenant], held[b.Tenant]), cmp.Compare(a.Tenant, b.Tenant))
 		}).Tenant
-		if oldest := p[len(p)-1].Tenant; held[oldest] == held[loser] {
+		if oldest := lane[len(lane)-1].Tenant; held[oldest] == held[loser] {
 			loser = oldest
 		}
 		last := len(p) - 1
-		for p[last].Tenant != loser {
+		for p[last].Tenant != loser || p[last].Lane != j.Lane {
 			last--
 		}
 		p = slices.Delete(p, last, last+1)
@@ -48,7 +48,7 @@ func (p plainLog) list(f Filter, limit int) []Job {
 }
 
 func TestEveryPageAgreesWithAPlainList(t *testing.T) {
-	const most = 7
+	const most = 4
 	cfg := policy.FinishedJobs{Enabled: true, MaxCount: most, MaxAge: time.Hour}
 	tenants, keys := []string{"", "a", "b", "c"}, []string{"", "1", "2", "3", "4"}
 	rapid.Check(t, func(t *rapid.T) {
@@ -57,6 +57,7 @@ func TestEveryPageAgreesWithAPlainList(t *testing.T) {
 		log.Configure(cfg)
 		for step := range 40 {
 			j := Job{Tenant: rapid.SampledFrom(tenants[1:]).Draw(t, "tenant"), Key: rapid.SampledFrom(keys[1:]).Draw(t, "key")}
+			j.Lane = rapid.SampledFrom([]string{"otp", "bulk"}).Draw(t, "lane")
 			log.Add(j)
 			plain = plain.add(j, most)
 			if rapid.Bool().Draw(t, "restore") {
@@ -73,7 +74,7 @@ func TestEveryPageAgreesWithAPlainList(t *testing.T) {
 				Tenant: rapid.SampledFrom(tenants).Draw(t, "of tenant"), Key: rapid.SampledFrom(keys).Draw(t, "of key"),
 				Before: rapid.Uint64Range(0, uint64(step)+2).Draw(t, "before"),
 			}
-			limit := rapid.IntRange(1, most).Draw(t, "limit")
+			limit := rapid.IntRange(1, 2*most).Draw(t, "limit")
 			got, want := log.List(f, limit, 0), plain.list(f, limit)
 			if !slices.EqualFunc(got, want, func(a *Job, b Job) bool { return *a == b }) {
 				t.Fatalf("%+v: got %v, want %v", f, got, want)

@@ -206,9 +206,9 @@ def test_cancel_and_revoke_a_running_job(site, short_ttl):
     site.start()
     cancelled, terminated = site.enqueue(site.waits.s()), site.enqueue(site.waits.s())
     until(lambda: site.runs(cancelled) and site.runs(terminated))
-    site.queue.cancel("other", cancelled)
+    assert site.queue.cancel("other", cancelled) == "UNKNOWN"
     assert cancelled in site.payloads()
-    site.queue.cancel("acme", cancelled)
+    assert site.queue.cancel("acme", cancelled) == "RUNNING"
     site.app.control.revoke(terminated, terminate=True)
     until(lambda: not site.payloads() and not entries("due", "jobs"))
     assert [(site.outcome(key), site.runs(key)) for key in (cancelled, terminated)] == [(TaskRevokedError, 1)] * 2

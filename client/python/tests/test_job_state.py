@@ -3,6 +3,7 @@ import os
 import socket
 import sys
 import threading
+from datetime import UTC, datetime, timedelta
 
 import pytest
 from programs import TESTS
@@ -45,6 +46,40 @@ def test_states_of_a_key_that_runs_twice(client):
         client.wait_for_job("jobs", "acme", "a", timeout=0.1)
     client.unschedule("jobs", "acme", "a")
     assert client.wait_for_job("jobs", "acme", "a").state == "CANCELLED"
+
+
+def test_a_finished_job_reports_its_delays(client):
+    def throttled(claim):
+        raise admit.Throttled(0.01)
+
+    def failed(claim):
+        raise KeyError
+
+    client.schedule("jobs", "acme", "a", due_at=datetime.now(UTC) - timedelta(hours=1))
+    run_one(client, throttled)
+    assert client.job("jobs", "acme", "a").throttles is None
+    run_one(client, die)
+    dead = client.job("jobs", "acme", "a")
+    assert (dead.state, dead.throttles, dead.last_failure_code, dead.waited > 3600) == ("DEAD", 1, "Dead", True)
+    client.redrive("jobs", "acme", "a")
+    run_one(client, failed)
+    client.run_now("jobs", "acme", "a")
+    run_one(client)
+    done = client.job("jobs", "acme", "a")
+    assert (done.state, done.throttles, done.failure_code, done.last_failure_code) == ("DONE", 1, "", "KeyError")
+    assert done.waited > dead.waited
+
+
+def test_a_cancel_reports_what_it_found(client):
+    found = [client.unschedule("jobs", "acme", "a")]
+    client.schedule("jobs", "acme", "a")
+    found.append(client.unschedule("jobs", "acme", "a"))
+    client.schedule("jobs", "acme", "a")
+    run_one(client, lambda claim: found.append(client.unschedule("jobs", "acme", "a")))
+    client.schedule("jobs", "acme", "a")
+    run_one(client)
+    found.append(client.unschedule("jobs", "acme", "a"))
+    assert found == ["UNKNOWN", "CANCELLED", "RUNNING", "DONE"]
 
 
 def test_a_pool_without_records_does_not_guess(client):

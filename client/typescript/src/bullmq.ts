@@ -9,6 +9,7 @@ import { check, checkOptions, is, required } from './check';
 import type { Client } from './client';
 import { rejected, ScheduleError, ShedError } from './errors';
 import type { ScheduleResult } from './generated';
+import type { CancelResult } from './job';
 import { checkEntry, sendInParts } from './schedule';
 import { timeOrderedId } from './time';
 import { claimRules, type HandlerOptions, handlerRules, type WorkOptions, workSettings } from './work-options';
@@ -62,9 +63,9 @@ export class FairQueue {
    * Replaces `queue.remove`. It removes a job in any state, with its payload, and aborts its claim's signal at the next renewal.
    * Throws for a dead letter that blocks later ordered jobs.
    */
-  async remove(job: { tenant: string; key: string }): Promise<void> {
+  async remove(job: { tenant: string; key: string }): Promise<CancelResult> {
     checkOptions(job, { tenant: required(is.string), key: required(is.string) });
-    await this.jobs.remove(job.tenant, job.key);
+    return this.jobs.remove(job.tenant, job.key);
   }
 
   /** Removes the payloads of jobs that a sweep found missing from admit at least `olderThanMs` ago, and returns how many. */

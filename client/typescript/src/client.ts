@@ -4,14 +4,14 @@ import type { Claim } from './claim';
 import { type Claimed, claimOnce, type ClaimOptions } from './claim-once';
 import { Cluster } from './cluster';
 import { Credentials, type SecurityOptions } from './credentials';
-import { PublishError, rejected, RpcError, ScheduleError, ShedError } from './errors';
+import { PublishError, rejected, ScheduleError, ShedError } from './errors';
 import { type AdmitEvent, type EventsOptions, type EventSpec, publish, Watch } from './events';
 import { Gate } from './gate/gate';
 import type { MiddlewareOptions } from './gate/options';
 import { Refusals } from './gate/refusals';
 import { Stacked } from './gate/stacked';
 import type { Group, PublishResult, ScheduleResult, UsageRow } from './generated';
-import { getJob, type Job, type JobId, redrive, runNow, waitForJob } from './job';
+import { type CancelResult, getJob, type Job, type JobId, redrive, runNow, unschedule, waitForJob } from './job';
 import { cancelJobs, type CancelJobsOptions, getGroup, type GroupId, listJobs, type ListJobsOptions, switchGroup } from './job-sets';
 import { deleteTenant, type DeleteTenantOptions, type TenantData } from './delete-tenant';
 import { Keeper } from './keeper';
@@ -103,13 +103,11 @@ export class Client {
   }
 
   /** Cancels a job: removes it, if it exists, and cancels its claim. Throws for a dead letter that blocks later ordered jobs. */
-  async unschedule(pool: string, entry: WithTenantId<JobId>): Promise<void> {
+  async unschedule(pool: string, entry: WithTenantId<JobId>): Promise<CancelResult> {
     check('pool', pool, is.string);
     const id = withTenantName<JobId>(entry);
     checkOptions(id, { tenant: required(is.string), key: required(is.string) });
-    await this.keeper.cluster.call('Unschedule', { pool, ...id }).catch((error) => {
-      if (!(error instanceof RpcError && error.reason === 'ENTRY_NOT_FOUND')) throw error;
-    });
+    return unschedule(this.keeper.cluster, pool, id);
   }
 
   /** Returns the state of the latest job with this key. */

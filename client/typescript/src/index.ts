@@ -8,7 +8,7 @@ export type { AdmitEvent, EventsOptions, EventSpec } from './events';
 export type { Refusal } from './gate/explain';
 export { EXEMPT } from './gate/options';
 export type { BucketLimit, Group, Limit, PublishResult, Reason, ScheduleResult, Shedding, UsageRow } from './generated';
-export type { Job, JobId } from './job';
+export type { CancelResult, Job, JobId } from './job';
 export type { CancelJobsOptions, GroupId, JobFilter, ListJobsOptions } from './job-sets';
 export { failClaim } from './claim';
 export type { Grant, Permit } from './lease';

@@ -27,7 +27,22 @@ export interface Job {
   /** If it is QUEUED, when it can next start. */
   dueAt: Date | null;
   finishedAt: Date | null;
+  /**
+   * The time from when it was first due until its last attempt began, or until it ended in the queue. This field and the next two are
+   * absent until the job has ended, if it left no record, and in a list of jobs.
+   */
+  waitedMs?: number;
+  /** Its 429s, which use no attempt. */
+  throttles?: number;
+  /** Like `failureCode`, but kept if the job then ends as DONE or CANCELLED. */
+  lastFailureCode?: string;
 }
+
+/**
+ * What a cancel found. RUNNING means that a worker has the job and may still finish it. For a job that had already ended, it is how:
+ * DONE, DEAD or CANCELLED, or UNKNOWN if there is no record.
+ */
+export type CancelResult = 'CANCELLED' | 'RUNNING' | 'DONE' | 'DEAD' | 'UNKNOWN';
 
 const unknown: Job = { state: 'UNKNOWN', attempts: 0, workerId: '', failureCode: '', stoppedBy: '', dueAt: null, finishedAt: null };
 const states = { UNSPECIFIED: 'UNKNOWN', QUEUED: 'QUEUED', CLAIMED: 'RUNNING', DEAD: 'DEAD' } as const;
@@ -42,14 +57,29 @@ function checkJob(pool: string, id: JobId): void {
 export async function getJob(cluster: Cluster, pool: string, id: JobId, signal?: AbortSignal): Promise<Job> {
   checkJob(pool, id);
   // Look for a stored job first. If the key was scheduled again, its finished record describes the earlier run.
+  let dead: Job | undefined;
   try {
     const [{ entry }] = await cluster.call('GetEntry', { pool, ...id }, { signal });
-    return fromEntry(entry!);
+    if (entry!.state !== 'DEAD') return fromEntry(entry!);
+    dead = fromEntry(entry!);
   } catch (error) {
     if (!(error instanceof RpcError && error.reason === 'ENTRY_NOT_FOUND')) throw error;
   }
   const [{ jobs }] = await cluster.call('ListFinished', { pool, ...id }, { signal });
-  return jobs.length > 0 ? fromRecord(jobs[0]) : { ...unknown };
+  const record = jobs.at(0);
+  const job = dead ?? (record ? fromRecord(record) : { ...unknown });
+  if (record?.waitedMs === undefined || record.outcome !== job.state) return job;
+  return { ...job, waitedMs: record.waitedMs, throttles: record.throttles, lastFailureCode: record.lastFailureCode };
+}
+
+export async function unschedule(cluster: Cluster, pool: string, id: JobId): Promise<CancelResult> {
+  try {
+    const [{ wasClaimed }] = await cluster.call('Unschedule', { pool, ...id });
+    return wasClaimed ? 'RUNNING' : 'CANCELLED';
+  } catch (error) {
+    if (!(error instanceof RpcError && error.reason === 'ENTRY_NOT_FOUND')) throw error;
+    return (['DONE', 'DEAD', 'CANCELLED'] as const).find((outcome) => outcome === error.metadata.outcome) ?? 'UNKNOWN';
+  }
 }
 
 export async function waitForJob(cluster: Cluster, pool: string, id: JobId, options: { signal?: AbortSignal }): Promise<Job> {

@@ -193,7 +193,7 @@ test('remove ends a queued or running job, and cancelJob fails an attempt', { sk
   await until(() => started.size === 2);
   await fair.remove({ tenant: 'other', key: 'queued' });
   assert.equal((await payloads()).length, 3);
-  for (const key of ['queued', 'removed']) await fair.remove({ tenant, key });
+  assert.deepEqual([await fair.remove({ tenant, key: 'queued' }), await fair.remove({ tenant, key: 'removed' })], ['CANCELLED', 'RUNNING']);
   worker.cancelJob('cancelled');
   await until(async () => told.callers.cancelled && (await queue.getJobCountByTypes('active', 'wait', 'delayed')) === 0);
   assert.deepEqual([told.callers, await payloads(), await node.entries(name)], [{ cancelled: ['retried'] }, [], []]);

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { hostname } from 'node:os';
 import { after, test } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { Client, Dead, failClaim, NothingFound, RpcError, ScheduleError } from '@admitd/client';
+import { Client, Dead, failClaim, NothingFound, RpcError, ScheduleError, Throttled } from '@admitd/client';
 import { freePort, slow, startNode } from './servers.mjs';
 
 const node = await startNode([{ name: 'jobs', tenants: { defaults: { max_active: 3 } } }, { name: 'unrecorded', finished_jobs: { max_count: 0 } }]);
@@ -33,6 +33,35 @@ test('the states of a key that runs twice', async () => {
   await assert.rejects(client.waitForJob('jobs', id, { signal: AbortSignal.timeout(100) }), { name: 'TimeoutError' });
   await client.unschedule('jobs', id);
   assert.equal((await client.waitForJob('jobs', id)).state, 'CANCELLED');
+});
+
+test('a finished job reports its delays', async () => {
+  const id = { tenant: 'late', key: 'a' };
+  await client.schedule('jobs', { ...id, dueAt: new Date(Date.now() - 3_600_000) });
+  await runOne('jobs', id.tenant, () => Promise.reject(new Throttled({ retryAfterMs: 10 })));
+  await runOne('jobs', id.tenant, die);
+  const dead = await client.job('jobs', id);
+  assert.deepEqual([dead.state, dead.throttles, dead.lastFailureCode, dead.waitedMs > 3_600_000], ['DEAD', 1, 'Dead', true]);
+  await client.redrive('jobs', id);
+  await runOne('jobs', id.tenant);
+  const done = await client.job('jobs', id);
+  assert.deepEqual([done.state, done.throttles, done.failureCode, done.lastFailureCode], ['DONE', 1, '', 'Dead']);
+  assert(done.waitedMs > dead.waitedMs);
+});
+
+test('a cancel reports what it found', async () => {
+  const id = { tenant: 'cancels', key: 'a' };
+  const found = [];
+  const cancel = async () => found.push(await client.unschedule('jobs', id));
+  await cancel();
+  await client.schedule('jobs', id);
+  await cancel();
+  await client.schedule('jobs', id);
+  await runOne('jobs', id.tenant, cancel);
+  await client.schedule('jobs', id);
+  await runOne('jobs', id.tenant);
+  await cancel();
+  assert.deepEqual(found, ['UNKNOWN', 'CANCELLED', 'RUNNING', 'DONE']);
 });
 
 test('a pool without records does not guess', async () => {

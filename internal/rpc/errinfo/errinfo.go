@@ -23,6 +23,7 @@ const (
 	Unauthenticated    = "UNAUTHENTICATED"
 	PermissionsChanged = "PERMISSIONS_CHANGED"
 	UnknownTenant      = "UNKNOWN_TENANT"
+	EntryNotFound      = "ENTRY_NOT_FOUND"
 	InvalidField       = "INVALID_FIELD"
 	PoolMoved          = "POOL_MOVED"
 	NoQuorum           = "NO_QUORUM"

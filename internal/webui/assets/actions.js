@@ -95,8 +95,8 @@ export function cancelButton(pool, { tenant, key, category, every, cadence, died
       (every || cadence) && "It is a recurring job, and will not run again. Its dead runs are removed too.",
       died_at ? "It is dead, and can then no longer be redriven." : "If it is running, its worker learns of this at its next renewal and keeps the slot until it stops."],
     async run() {
-      await write(method, { pool, tenant, key });
-      return `Cancelled job ${key}.`;
+      const { was_claimed } = await write(method, { pool, tenant, key });
+      return `Cancelled job ${key}.` + (was_claimed ? " A worker has it, and may still finish it." : "");
     },
   }), category ?? "");
 }

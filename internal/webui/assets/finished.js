@@ -20,16 +20,18 @@ export function outcomeTag(job) {
 const ranFor = (job) => job.started_at ? span((Date.parse(job.finished_at) - Date.parse(job.started_at)) / 1000) : "–";
 
 export function finishedTable(caption, jobs, none) {
-  const names = ["key", "tenant", "outcome", "finished", "ran for", "attempts", "worker", ...(jobs[0]?.url ? ["link"] : [])];
+  const names = ["key", "tenant", "outcome", "finished", "waited", "ran for", "attempts", "429s", "worker", ...(jobs[0]?.url ? ["link"] : [])];
   return table(caption, names.map((name) => ({ name })), jobs.map((j) => ({
     key: `${j.tenant} ${j.key}`,
-    cells: [jobLink(j.tenant, j.key), tenantLink(j.tenant), [outcomeTag(j), j.failure_code && h("small", {}, " ", text(j.failure_code))],
-      time(j.finished_at), ranFor(j), count(j.attempts), text(j.worker_id), logsLink(j.url)]
+    cells: [jobLink(j.tenant, j.key), tenantLink(j.tenant), [outcomeTag(j), j.last_failure_code && h("small", {}, j.failure_code ? " " : " after ", text(j.last_failure_code))],
+      time(j.finished_at), span(j.waited), ranFor(j), count(j.attempts), count(j.throttles), text(j.worker_id), logsLink(j.url)]
       .slice(0, names.length),
   })), none);
 }
 
+export const delayFacts = (j) => [fact("waited", span(j.waited)), fact("429s", count(j.throttles))];
+
 export const finishedFacts = (j) => h("dl", {},
-  fact("tenant", tenantLink(j.tenant)), j.category && fact("category", text(j.category)), fact("due", time(j.due_at)),
+  fact("tenant", tenantLink(j.tenant)), j.category && fact("category", text(j.category)), fact("due", time(j.due_at)), delayFacts(j),
   j.started_at && [fact("started", time(j.started_at)), fact("ran for", ranFor(j))], fact("finished", time(j.finished_at)), fact("attempts", count(j.attempts)),
-  j.worker_id && fact("worker", text(j.worker_id)), j.failure_code && fact("failure code", text(j.failure_code)));
+  j.worker_id && fact("worker", text(j.worker_id)), j.last_failure_code && fact("last failure code", text(j.last_failure_code)));

@@ -8,7 +8,7 @@ import { inPool } from "./route.js";
 import { tenantLink } from "./shares.js";
 import { ahead, limitTable, owed } from "./limits.js";
 import { cancelButton, pauseButton, revokeWorkerButton, runNowButton } from "./actions.js";
-import { finishedFacts, logsLink, notRecorded, outcomeTag, readFinished } from "./finished.js";
+import { delayFacts, finishedFacts, logsLink, notRecorded, outcomeTag, readFinished } from "./finished.js";
 import { failureCode, jobButtons, jobLink, jobTable, outcome, stateOf, stateTag, text, time } from "./rows.js";
 
 // readJob fetches a job. It reuses the dead runs of `before`, the previous result, because listing them scans the tenant's jobs.
@@ -34,7 +34,7 @@ export function jobView({ pool }, { route, found }) {
   if (found.failure) return part("job", title, "", h("p", { class: "trouble", role: "alert" }, found.failure));
   const { jobs: [ended] = [], url, recorded } = found.finished;
   return [
-    entry ? part("job", [title, stateTag(entry)], logsLink(url), h("p", { class: "status" }, status(why, entry)), throttled(entry), facts(entry), buttons(pool, why, entry))
+    entry ? part("job", [title, stateTag(entry)], logsLink(url), h("p", { class: "status" }, status(why, entry)), throttled(entry), facts(entry, ended), buttons(pool, why, entry))
       : ended ? part("job", [title, outcomeTag(ended)], logsLink(url), finishedFacts(ended))
       : part("job", title, logsLink(url), h("p", { class: "status" }, "Tenant ", text(route.tenant), " has no job with this key",
         recorded ? ", and none has finished recently. " : [". A job is removed when it finishes or is cancelled. ", notRecorded(), " "],
@@ -71,10 +71,11 @@ function status(why, entry) {
 const throttled = (entry) => number(entry.throttles) > 0 && h("p", { class: "throttles warn" },
   `The provider returned 429 for this job ${howOften(entry.throttles)}, which uses no attempt. It was first due at `, time(entry.first_due_at), ".");
 
-function facts(e) {
+function facts(e, ended) {
   const optional = (name, value) => value && fact(name, h("bdi", {}, value));
   return h("dl", {},
     fact("tenant", tenantLink(e.tenant, e.lane)), fact("lane", e.lane), fact("due", time(e.due_at)), fact("attempts", `${count(e.attempts)} of ${count(e.max_attempts)}`),
+    ended && stateOf(e) === "DEAD" && delayFacts(ended),
     optional("category", e.category), optional("route", e.route), optional("group", e.group), optional(e.ordered ? "lock key, ordered" : "lock key", e.lock_key),
     Object.entries(e.keys ?? {}).map(([name, value]) => optional("key " + name, value)), optional("cost", e.cost && count(e.cost)),
     optional("every", span(e.every)), optional("catch up", short(e.catch_up, "CATCH_UP_")), optional("cadence", e.cadence),

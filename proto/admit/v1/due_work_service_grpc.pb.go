@@ -64,8 +64,9 @@ type DueWorkServiceClient interface {
 	// holds back the key's next run, until it is released or expires.
 	//
 	// Errors: INVALID_ARGUMENT, NOT_FOUND (POOL_NOT_FOUND, ENTRY_NOT_FOUND: it may
-	// be gone already), FAILED_PRECONDITION (IN_USE: it is a dead letter that
-	// blocks later ordered jobs), UNAVAILABLE.
+	// have ended already, and the metadata's `outcome` then says how),
+	// FAILED_PRECONDITION (IN_USE: it is a dead letter that blocks later ordered
+	// jobs), UNAVAILABLE.
 	Unschedule(ctx context.Context, in *UnscheduleRequest, opts ...grpc.CallOption) (*UnscheduleResponse, error)
 	// CancelEntries is Unschedule for the jobs that match a filter, whether
 	// queued, claimed or dead. Cancelling an ordered job never
@@ -326,8 +327,9 @@ type DueWorkServiceServer interface {
 	// holds back the key's next run, until it is released or expires.
 	//
 	// Errors: INVALID_ARGUMENT, NOT_FOUND (POOL_NOT_FOUND, ENTRY_NOT_FOUND: it may
-	// be gone already), FAILED_PRECONDITION (IN_USE: it is a dead letter that
-	// blocks later ordered jobs), UNAVAILABLE.
+	// have ended already, and the metadata's `outcome` then says how),
+	// FAILED_PRECONDITION (IN_USE: it is a dead letter that blocks later ordered
+	// jobs), UNAVAILABLE.
 	Unschedule(context.Context, *UnscheduleRequest) (*UnscheduleResponse, error)
 	// CancelEntries is Unschedule for the jobs that match a filter, whether
 	// queued, claimed or dead. Cancelling an ordered job never

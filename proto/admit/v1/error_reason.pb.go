@@ -39,7 +39,9 @@ const (
 	ErrorReason_ERROR_REASON_POLICY_INVALID ErrorReason = 3
 	// NOT_FOUND. There is no such pool. Metadata: `pool`.
 	ErrorReason_ERROR_REASON_POOL_NOT_FOUND ErrorReason = 4
-	// NOT_FOUND. There is no such job. Metadata: `pool`, `tenant`, `key`.
+	// NOT_FOUND. There is no such job. Metadata: `pool`, `tenant`, `key`. If the job
+	// is among the finished jobs, Unschedule, GetEntry and Explain add its `outcome`:
+	// DONE, DEAD or CANCELLED.
 	ErrorReason_ERROR_REASON_ENTRY_NOT_FOUND ErrorReason = 5
 	// NOT_FOUND. The pool has no such lane or bucket to pause, resume or credit, or
 	// no such usage row to correct. Metadata: `pool`, `target`.

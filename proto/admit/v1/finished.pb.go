@@ -287,9 +287,17 @@ type FinishedJob struct {
 	// When it ended.
 	FinishedAt *timestamppb.Timestamp `protobuf:"bytes,10,opt,name=finished_at,json=finishedAt,proto3" json:"finished_at,omitempty"`
 	// The pool's `job_url` for it. Empty if there is none.
-	Url           string `protobuf:"bytes,11,opt,name=url,proto3" json:"url,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	Url string `protobuf:"bytes,11,opt,name=url,proto3" json:"url,omitempty"`
+	// The time from `due_at` to `started_at`, or to `finished_at` if it ended in the queue. It
+	// includes earlier attempts, snoozes and time as a dead letter.
+	Waited *durationpb.Duration `protobuf:"bytes,12,opt,name=waited,proto3" json:"waited,omitempty"`
+	// How many times it was released as THROTTLED since `due_at`, up to 65,535. Needs feature level 10.
+	Throttles int32 `protobuf:"varint,13,opt,name=throttles,proto3" json:"throttles,omitempty"`
+	// The code of its last failed attempt, as in `failure_code`, but with any outcome. For a job
+	// that is not DEAD, it needs feature level 10.
+	LastFailureCode string `protobuf:"bytes,14,opt,name=last_failure_code,json=lastFailureCode,proto3" json:"last_failure_code,omitempty"`
+	unknownFields   protoimpl.UnknownFields
+	sizeCache       protoimpl.SizeCache
 }
 
 func (x *FinishedJob) Reset() {
@@ -399,6 +407,27 @@ func (x *FinishedJob) GetUrl() string {
 	return ""
 }
 
+func (x *FinishedJob) GetWaited() *durationpb.Duration {
+	if x != nil {
+		return x.Waited
+	}
+	return nil
+}
+
+func (x *FinishedJob) GetThrottles() int32 {
+	if x != nil {
+		return x.Throttles
+	}
+	return 0
+}
+
+func (x *FinishedJob) GetLastFailureCode() string {
+	if x != nil {
+		return x.LastFailureCode
+	}
+	return ""
+}
+
 var File_admit_v1_finished_proto protoreflect.FileDescriptor
 
 const file_admit_v1_finished_proto_rawDesc = "" +
@@ -418,7 +447,7 @@ const file_admit_v1_finished_proto_rawDesc = "" +
 	"\brecorded\x18\x03 \x01(\bR\brecorded\x12\x10\n" +
 	"\x03url\x18\x04 \x01(\tR\x03url\x12\x1b\n" +
 	"\tlog_index\x18\x05 \x01(\x04R\blogIndex\x12+\n" +
-	"\x03age\x18\x06 \x01(\v2\x19.google.protobuf.DurationR\x03age\"\x84\x04\n" +
+	"\x03age\x18\x06 \x01(\v2\x19.google.protobuf.DurationR\x03age\"\x81\x05\n" +
 	"\vFinishedJob\x12\x16\n" +
 	"\x06tenant\x18\x01 \x01(\tR\x06tenant\x12\x10\n" +
 	"\x03key\x18\x02 \x01(\tR\x03key\x12\x1a\n" +
@@ -433,7 +462,10 @@ const file_admit_v1_finished_proto_rawDesc = "" +
 	"\vfinished_at\x18\n" +
 	" \x01(\v2\x1a.google.protobuf.TimestampR\n" +
 	"finishedAt\x12\x10\n" +
-	"\x03url\x18\v \x01(\tR\x03url\"]\n" +
+	"\x03url\x18\v \x01(\tR\x03url\x121\n" +
+	"\x06waited\x18\f \x01(\v2\x19.google.protobuf.DurationR\x06waited\x12\x1c\n" +
+	"\tthrottles\x18\r \x01(\x05R\tthrottles\x12*\n" +
+	"\x11last_failure_code\x18\x0e \x01(\tR\x0flastFailureCode\"]\n" +
 	"\aOutcome\x12\x17\n" +
 	"\x13OUTCOME_UNSPECIFIED\x10\x00\x12\x10\n" +
 	"\fOUTCOME_DONE\x10\x01\x12\x10\n" +
@@ -469,11 +501,12 @@ var file_admit_v1_finished_proto_depIdxs = []int32{
 	5, // 3: admit.v1.FinishedJob.due_at:type_name -> google.protobuf.Timestamp
 	5, // 4: admit.v1.FinishedJob.started_at:type_name -> google.protobuf.Timestamp
 	5, // 5: admit.v1.FinishedJob.finished_at:type_name -> google.protobuf.Timestamp
-	6, // [6:6] is the sub-list for method output_type
-	6, // [6:6] is the sub-list for method input_type
-	6, // [6:6] is the sub-list for extension type_name
-	6, // [6:6] is the sub-list for extension extendee
-	0, // [0:6] is the sub-list for field type_name
+	4, // 6: admit.v1.FinishedJob.waited:type_name -> google.protobuf.Duration
+	7, // [7:7] is the sub-list for method output_type
+	7, // [7:7] is the sub-list for method input_type
+	7, // [7:7] is the sub-list for extension type_name
+	7, // [7:7] is the sub-list for extension extendee
+	0, // [0:7] is the sub-list for field type_name
 }
 
 func init() { file_admit_v1_finished_proto_init() }

@@ -122,8 +122,8 @@ func (x *UsageLedger) GetMetricsTenants() int64 {
 // FinishedJobs keeps a record of how each of a pool's recent jobs ended.
 type FinishedJobs struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// The most records, 1 to 1,000,000. Beyond it, the tenant with the most loses its
-	// oldest. 0 turns the record off. Defaults to 100,000 if the pool has `finished_jobs`.
+	// The most records of each lane, 1 to 1,000,000. Beyond it, the tenant with the most in that
+	// lane loses its oldest. 0 turns the record off. Defaults to 100,000 if the pool has `finished_jobs`.
 	MaxCount *int64 `protobuf:"varint,1,opt,name=max_count,json=maxCount,proto3,oneof" json:"max_count,omitempty"`
 	// How long a record is kept, 1 min to 366 d of cluster time. Defaults to 7 d.
 	MaxAge        *durationpb.Duration `protobuf:"bytes,2,opt,name=max_age,json=maxAge,proto3" json:"max_age,omitempty"`

@@ -259,7 +259,7 @@ func everyRow() []admission.Row {
 			History: []admission.Attempt{{Number: 1, Outcome: admission.OutcomeExpired, EndedAt: 2, WorkerID: "w", FailureCode: "Timeout"}},
 			Letter:  13, Every: 14, Cadence: admission.CadencePolicy{Name: "c", Base: 1, Factor: 2, Max: 3},
 			Behind: 15, Resume: 16, Misses: 17, Dedupe: true, Rerun: fullSchedule().Jobs[0], RerunDue: 20,
-			Named: 2, NamedDelay: -1, Hurried: true, RerunSeq: 21, RerunCadence: admission.CadencePolicy{Name: "d", Base: 4, Factor: 5, Max: 6},
+			Named: 2, NamedDelay: -1, Hurried: true, ThrottledEarlier: 22, RerunSeq: 21, RerunCadence: admission.CadencePolicy{Name: "d", Base: 4, Factor: 5, Max: 6},
 			Track: "t", Cost: 21, Costs: "in=1,", DeadlineAt: 22, DeadlineIn: 23, SizeMeter: "m", SizeLeast: 24,
 			LockKey: "l", Keys: "user=2:u7,", MaxHold: 25, Ordered: true, CatchUpLatest: true, Follows: true, Repeated: true,
 			UnreadKeys: true, QueueKeys: "user=2:u7,", SentBack: true, OrderSeq: 77, Throttled: 300,
@@ -296,7 +296,7 @@ func everyRow() []admission.Row {
 			Meters: []admission.MeterTotal{{Name: "in", Amount: 1, Expired: 2, Estimated: 3}},
 		}},
 		admission.FinishedRow{Pool: "p", Job: admission.FinishedJob{
-			Tenant: "t", Key: "k", Category: "c", Outcome: 1, Attempts: 2, WorkerID: "w", FailureCode: "f", DueAt: 3, StartedAt: 4, FinishedAt: 5, At: 6, Seq: 7,
+			Tenant: "t", Key: "k", Category: "c", Outcome: 1, Attempts: 2, WorkerID: "w", FailureCode: "f", DueAt: 3, StartedAt: 4, FinishedAt: 5, Lane: "l", Throttles: 8, At: 6, Seq: 7,
 		}},
 		admission.DoneRow{Pool: "p", Tenant: "t", Key: "d", At: 1, Seq: 2},
 		admission.EndedRow{Token: token, Pool: "p", Tenant: "t", At: 1, Seq: 2, Expired: true, Loss: admission.LossRevoked, Settlement: &admission.Settlement{

@@ -4,6 +4,8 @@ import (
 	"encoding/binary"
 	"net/url"
 
+	"google.golang.org/protobuf/types/known/durationpb"
+
 	"github.com/admitd/admit/admission"
 	admitv1 "github.com/admitd/admit/proto/admit/v1"
 )
@@ -50,11 +52,15 @@ func WriteFinished(l FinishedListing, page admission.FinishedPage) *admitv1.List
 		out.NextPageToken = sealPage(finishedKind, l.scope(), binary.BigEndian.AppendUint64(nil, page.Jobs[l.Size-1].Seq))
 	}
 	for _, j := range page.Jobs {
-		out.Jobs = append(out.Jobs, &admitv1.FinishedJob{
+		job := &admitv1.FinishedJob{
 			Tenant: j.Tenant, Key: j.Key, Category: j.Category, Outcome: admitv1.FinishedJob_Outcome(j.Outcome), Attempts: j.Attempts,
-			WorkerId: j.WorkerID, FailureCode: j.FailureCode, Url: link(j.Tenant, j.Key),
-			DueAt: writeWall(j.DueAt), StartedAt: optionalWall(j.StartedAt), FinishedAt: writeWall(j.FinishedAt),
-		})
+			WorkerId: j.WorkerID, LastFailureCode: j.FailureCode, Throttles: int32(j.Throttles), Url: link(j.Tenant, j.Key),
+			DueAt: writeWall(j.DueAt), StartedAt: optionalWall(j.StartedAt), FinishedAt: writeWall(j.FinishedAt), Waited: durationpb.New(j.Waited()),
+		}
+		if job.Outcome == admitv1.FinishedJob_OUTCOME_DEAD {
+			job.FailureCode = j.FailureCode
+		}
+		out.Jobs = append(out.Jobs, job)
 	}
 	return out
 }

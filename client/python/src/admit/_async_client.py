@@ -83,9 +83,13 @@ class AsyncClient(BaseClient):
         """Schedule up to 1,000 jobs. Returns their statuses in order, or raises ScheduleError if any is refused."""
         return await _schedule.schedule_many(self._connection.aio.rpc, pool, entries)
 
-    async def unschedule(self, pool: str, tenant: str, key: str) -> None:
-        """Cancel a job: remove it if it exists, and cancel its claim."""
-        await _schedule.unschedule(self._connection.aio.rpc, pool, tenant, key)
+    async def unschedule(self, pool: str, tenant: str, key: str) -> _schedule.CancelResult:
+        """Cancel a job: remove it if it exists, and cancel its claim.
+
+        Returns CANCELLED, or RUNNING if a worker has it and may still finish it. For a job that had already ended,
+        it returns how: DONE, DEAD or CANCELLED, or UNKNOWN if there is no record.
+        """
+        return await _schedule.unschedule(self._connection.aio.rpc, pool, tenant, key)
 
     async def job(self, pool: str, tenant: str, key: str) -> _job.Job:
         """Return the state of the latest job with this key."""

@@ -64,9 +64,13 @@ class Client(BaseClient):
         """Schedule up to 1,000 jobs. Returns their statuses in order, or raises ScheduleError if any is refused."""
         return run_blocking(_schedule.schedule_many(self._connection.blocking.rpc, pool, entries))
 
-    def unschedule(self, pool: str, tenant: str, key: str) -> None:
-        """Cancel a job: remove it if it exists, and cancel its claim."""
-        run_blocking(_schedule.unschedule(self._connection.blocking.rpc, pool, tenant, key))
+    def unschedule(self, pool: str, tenant: str, key: str) -> _schedule.CancelResult:
+        """Cancel a job: remove it if it exists, and cancel its claim.
+
+        Returns CANCELLED, or RUNNING if a worker has it and may still finish it. For a job that had already ended,
+        it returns how: DONE, DEAD or CANCELLED, or UNKNOWN if there is no record.
+        """
+        return run_blocking(_schedule.unschedule(self._connection.blocking.rpc, pool, tenant, key))
 
     def job(self, pool: str, tenant: str, key: str) -> _job.Job:
         """Return the state of the latest job with this key."""

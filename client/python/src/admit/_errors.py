@@ -22,6 +22,7 @@ class RpcError(AdmitError):
 
     _fields: tuple[str, ...] = ()  # the invalid fields of the request
     _misspelt_key = False  # a key's name was rejected, and not its value
+    _outcome = ""  # how a job that was not found has ended
 
     def __init__(self, code: str, reason: str, message: str, retry_after: float = 0) -> None:
         super().__init__(code, reason, message)

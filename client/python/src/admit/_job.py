@@ -2,7 +2,7 @@
 
 import math
 import time
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from datetime import UTC, datetime
 from typing import Literal
 
@@ -39,15 +39,26 @@ class Job:
     stopped_by: str = ""  #: The key of the dead letter that this ordered job waits for.
     due_at: datetime | None = None  #: If it is QUEUED, when it can next start.
     finished_at: datetime | None = None
+    #: Seconds from when it was first due until its last attempt began, or until it ended in the queue. This field and
+    #: the next two are None until the job has ended, if it left no record, and in a list of jobs.
+    waited: float | None = None
+    throttles: int | None = None  #: Its 429s, which use no attempt.
+    last_failure_code: str | None = None  #: Like `failure_code`, but kept if the job then ends as DONE or CANCELLED.
 
 
 async def get(rpc: Rpc, pool: str, tenant: str, key: str) -> Job:
     check_names(pool=pool, tenant=tenant, key=key)
     # Look for a stored job first. If the key was scheduled again, its finished record describes the earlier run.
-    if entry := await get_entry(rpc, pool, tenant, key):
+    entry = await get_entry(rpc, pool, tenant, key)
+    if entry and entry.state != entry_pb2.ENTRY_STATE_DEAD:
         return from_entry(entry)
     page, _ = await rpc.call(ListFinishedRequest(pool=pool, tenant=tenant, key=key))
-    return _from_record(page.jobs[0]) if page.jobs else Job("UNKNOWN")
+    record = page.jobs[0] if page.jobs else FinishedJob()
+    job = from_entry(entry) if entry else _from_record(record)
+    if not record.HasField("waited") or _OUTCOMES.get(record.outcome) != job.state:
+        return job
+    waited = record.waited.ToNanoseconds() / 1e9
+    return replace(job, waited=waited, throttles=record.throttles, last_failure_code=record.last_failure_code)
 
 
 async def wait(rpc: Rpc, pool: str, tenant: str, key: str, timeout: Duration | None) -> Job:
@@ -102,5 +113,6 @@ def from_entry(entry: entry_pb2.Entry) -> Job:
 
 
 def _from_record(record: FinishedJob) -> Job:
-    state, finished_at = _OUTCOMES.get(record.outcome, "UNKNOWN"), record.finished_at.ToDatetime(UTC)
+    state = _OUTCOMES.get(record.outcome, "UNKNOWN")
+    finished_at = record.finished_at.ToDatetime(UTC) if record.HasField("finished_at") else None
     return Job(state, record.attempts, record.worker_id, record.failure_code, finished_at=finished_at)

@@ -2,7 +2,7 @@
 
 import logging
 from collections.abc import Iterable, Mapping, Sequence
-from typing import Any
+from typing import Any, Literal
 
 from ._errors import AdmitError, RpcError, ScheduleError, ShedError
 from ._options import Entry, check_type, for_proto, parse
@@ -13,6 +13,9 @@ from .v1.entry_pb2 import Entry as StoredEntry
 from .v1.entry_pb2 import EntrySpec
 from .v1.shedding_pb2 import Shedding
 
+CancelResult = Literal["CANCELLED", "RUNNING", "DONE", "DEAD", "UNKNOWN"]
+
+_ENDED: dict[str, CancelResult] = {"DONE": "DONE", "DEAD": "DEAD", "CANCELLED": "CANCELLED"}
 _INVALID_JOB = ("INVALID_FIELD", "UNKNOWN_CATEGORY", "UNKNOWN_TENANT")
 
 log = logging.getLogger("admit")
@@ -53,12 +56,14 @@ async def schedule_each(rpc: Rpc, pool: str, entries: Iterable[Mapping[str, Any]
     return [_result(result, response.shedding) for result in response.results]
 
 
-async def unschedule(rpc: Rpc, pool: str, tenant: str, key: str) -> None:
+async def unschedule(rpc: Rpc, pool: str, tenant: str, key: str) -> CancelResult:
     try:
-        await rpc.call(UnscheduleRequest(**parse(Entry, {"tenant": tenant, "key": key}, pool=pool)))
+        response, _ = await rpc.call(UnscheduleRequest(**parse(Entry, {"tenant": tenant, "key": key}, pool=pool)))
     except RpcError as error:
         if error.reason != "ENTRY_NOT_FOUND":
             raise
+        return _ENDED.get(error._outcome, "UNKNOWN")
+    return "RUNNING" if response.was_claimed else "CANCELLED"
 
 
 async def get_entry(rpc: Rpc, pool: str, tenant: str, key: str) -> StoredEntry | None:

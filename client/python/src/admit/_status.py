@@ -39,4 +39,5 @@ def _error(code: str, message: str, details: Iterable[Any]) -> RpcError:
     error = RpcError(code, info.reason, message, retry.retry_delay.ToNanoseconds() / 1e9)
     error._fields = tuple(violation.field for violation in invalid.field_violations)
     error._misspelt_key = "keys" in error._fields and "key" in info.metadata
+    error._outcome = info.metadata.get("outcome", "")
     return error

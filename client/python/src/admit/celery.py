@@ -20,7 +20,7 @@ from ._client import Client
 from ._errors import AdmitError
 from ._options import Duration, JobOptions, WorkOptions, check_type, parse, seconds
 from ._renewer import MAX_BATCH
-from ._schedule import all_accepted
+from ._schedule import CancelResult, all_accepted
 from ._signals import stop_event
 
 __all__ = ["DuplicateTask", "EnqueueOptions", "FairQueue", "Job", "log"]
@@ -79,18 +79,18 @@ class FairQueue:
             results += [failure] * (len(prepared) - len(results))
         return all_accepted([job.payload.key for job in prepared], results)
 
-    def cancel(self, tenant: str, key: str) -> None:
+    def cancel(self, tenant: str, key: str) -> CancelResult:
         """Remove a job in any state, with its arguments. Callers that wait for it get TaskRevokedError.
 
-        Raises RpcError for a dead letter that blocks later ordered jobs.
+        Returns what Client.unschedule does. Raises RpcError for a dead letter that blocks later ordered jobs.
         """
         check_type("key", key, str)
         payload = self._jobs.store.get(key)
-        if payload and payload.tenant in (None, tenant):
-            self._jobs.remove(tenant, payload)
-            self._callers.revoked(payload, "cancelled")
-        else:
-            self._client.unschedule(self._pool, tenant, key)
+        if not payload or payload.tenant not in (None, tenant):
+            return self._client.unschedule(self._pool, tenant, key)
+        result = self._jobs.remove(tenant, payload)
+        self._callers.revoked(payload, "cancelled")
+        return result
 
     def sweep(self, older_than: Duration = KEEP_ORPHANS) -> int:
         """Remove the arguments of jobs that have been gone from admit for `older_than`, and return how many.

@@ -1,6 +1,7 @@
 import type { Client } from '../client';
 import { rejected, RpcError } from '../errors';
 import type * as api from '../generated';
+import type { CancelResult } from '../job';
 import { type Entry, send } from '../schedule';
 import type { Payload, Store } from './store';
 
@@ -56,11 +57,13 @@ export class Jobs {
     return { results: jobs.map((job) => resultOf.get(job)!), shedding };
   }
 
-  async remove(tenant: string, key: string): Promise<void> {
+  async remove(tenant: string, key: string): Promise<CancelResult> {
+    let first: CancelResult | undefined; // a later pass finds the job already cancelled
     for (;;) {
       const payload = await this.store.get(key);
-      await this.client.unschedule(this.pool, { tenant, key });
-      if (!payload || !payload.belongsTo(tenant) || (await this.store.swap(payload))) return;
+      const result = await this.client.unschedule(this.pool, { tenant, key });
+      first ??= result;
+      if (!payload || !payload.belongsTo(tenant) || (await this.store.swap(payload))) return first;
     }
   }
 

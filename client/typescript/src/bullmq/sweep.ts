@@ -78,7 +78,10 @@ export class Sweeper {
       await client.schedule(pool, { tenant, key, category, lockKey, ordered, rerun: true });
       return;
     }
-    if (payload.job.done) return this.jobs.remove(tenant, key);
+    if (payload.job.done) {
+      await this.jobs.remove(tenant, key);
+      return;
+    }
     // While a worker still has the last attempt, the report is left for a later sweep.
     if ((await this.queue.getJobState(key)) === 'active' || !(await store.markReported(key))) return;
     await until(async () => signal.aborted || (await clear(store, this.queue, key)));

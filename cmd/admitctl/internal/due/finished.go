@@ -1,6 +1,7 @@
 package due
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"io"
@@ -22,7 +23,11 @@ func (a *app) dueFinishedCommand() *cobra.Command {
 		Use:   "finished POOL",
 		Short: "Show how recent jobs ended",
 		Long: `List the jobs that are done, dead or cancelled, newest first. A key has one
-record, of its latest job. A pool keeps 10,000, unless it sets "finished_jobs".`,
+record, of its latest job. Each lane keeps 10,000, unless the pool sets
+"finished_jobs".
+
+WAITED is the time from when the job was first due until its last attempt began.
+THROTTLED counts its 429s. FAILURE-CODE is that of its last failed attempt.`,
 		Example: "  admitctl due finished email --key welcome-1",
 		Args:    cobra.ExactArgs(1),
 	}
@@ -44,14 +49,14 @@ record, of its latest job. A pool keeps 10,000, unless it sets "finished_jobs".`
 }
 
 func finishedTable(w io.Writer, page *admitv1.ListFinishedResponse) {
-	cli.Table(w, "FINISHED TENANT KEY OUTCOME ATTEMPTS WORKER RAN-FOR FAILURE-CODE URL", func(row func(...any)) {
+	cli.Table(w, "FINISHED TENANT KEY OUTCOME ATTEMPTS THROTTLED WORKER WAITED RAN-FOR FAILURE-CODE URL", func(row func(...any)) {
 		for _, j := range page.GetJobs() {
 			finished, ranFor := j.GetFinishedAt().AsTime(), ""
 			if j.GetStartedAt() != nil {
 				ranFor = cli.Rough(durationpb.New(finished.Sub(j.GetStartedAt().AsTime())))
 			}
 			row(finished.Format(time.RFC3339), j.GetTenant(), j.GetKey(), cli.APIName(j.GetOutcome(), "OUTCOME_"), j.GetAttempts(),
-				j.GetWorkerId(), ranFor, j.GetFailureCode(), j.GetUrl())
+				j.GetThrottles(), j.GetWorkerId(), cli.Rough(j.GetWaited()), ranFor, cmp.Or(j.GetLastFailureCode(), j.GetFailureCode()), j.GetUrl())
 		}
 	})
 }

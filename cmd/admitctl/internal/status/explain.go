@@ -12,6 +12,7 @@ import (
 	"github.com/admitd/admit/client"
 	"github.com/admitd/admit/cmd/admitctl/internal/cli"
 	"github.com/admitd/admit/cmd/admitctl/internal/tenant"
+	"github.com/admitd/admit/internal/rpc/errinfo"
 	admitv1 "github.com/admitd/admit/proto/admit/v1"
 )
 
@@ -24,7 +25,8 @@ func (a *app) explainCommand() *cobra.Command {
 		Long: `Explain why a request would be shed or a job is not claimed, or show a
 permit's status. Lists every limit checked, what is queued ahead and what would
 unblock the work. With only --tenant, also shows the tenant's limits, usage and
-held work by lane. Changes nothing.
+held work by lane. For a job that has finished, shows how long it waited, its
+429s and its last failure code. Changes nothing.
 
 "reserved by" names the queued work that has tokens or a slot set aside, and when
 it will have its tokens. RESERVE is what this work must leave of a limit; in a
@@ -49,6 +51,11 @@ preferred_active permits, and then goes behind the tenants that do not.`,
 	cmd.RunE = a.Calls(func(ctx context.Context, c *client.Client, cmd *cobra.Command, args []string) error {
 		req.Pool, req.Cost = args[0], &cost
 		resp, err := c.Status().Explain(ctx, req)
+		if errinfo.Reason(err) == errinfo.EntryNotFound {
+			if job := finishedJob(ctx, c, req); job != nil {
+				return a.Print(job, func(w io.Writer) { finishedText(w, "finished", job) })
+			}
+		}
 		if err != nil {
 			return err
 		}
@@ -59,6 +66,7 @@ preferred_active permits, and then goes behind the tenants that do not.`,
 					return req.GetKey()+req.GetCategory() != "" && !covers(l, resp.GetExplanation().GetLane(), category)
 				}))
 			}
+			defer a.lastRunText(ctx, c, req, resp.GetExplanation().GetEntry().GetEntry())
 			defer a.reservationsText(ctx, c, resp.GetExplanation())
 		}
 		if req.GetPermit() != "" || req.GetKey() != "" || a.Output != cli.OutputText {

@@ -126,7 +126,7 @@ type FinishedJobsPolicy struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// Whether the pool records finished jobs.
 	Enabled bool `protobuf:"varint,1,opt,name=enabled,proto3" json:"enabled,omitempty"`
-	// The most records.
+	// The most records of each lane.
 	MaxCount int64 `protobuf:"varint,2,opt,name=max_count,json=maxCount,proto3" json:"max_count,omitempty"`
 	// How long a record is kept.
 	MaxAge        int64 `protobuf:"varint,3,opt,name=max_age,json=maxAge,proto3" json:"max_age,omitempty"`
@@ -1006,7 +1006,7 @@ type FinishedJob struct {
 	Attempts int32 `protobuf:"varint,5,opt,name=attempts,proto3" json:"attempts,omitempty"`
 	// The worker that held it when it ended, or empty if it ended in the queue.
 	WorkerId string `protobuf:"bytes,6,opt,name=worker_id,json=workerId,proto3" json:"worker_id,omitempty"`
-	// For a dead job, the failure code of its last attempt.
+	// The code of its last failed attempt. Below level 10, only a dead job has one.
 	FailureCode string `protobuf:"bytes,7,opt,name=failure_code,json=failureCode,proto3" json:"failure_code,omitempty"`
 	// When it was first due.
 	DueAt int64 `protobuf:"varint,8,opt,name=due_at,json=dueAt,proto3" json:"due_at,omitempty"`
@@ -1017,7 +1017,11 @@ type FinishedJob struct {
 	// When it was recorded, in cluster time.
 	At int64 `protobuf:"varint,11,opt,name=at,proto3" json:"at,omitempty"`
 	// Its sequence number among the records.
-	Seq           uint64 `protobuf:"varint,12,opt,name=seq,proto3" json:"seq,omitempty"`
+	Seq uint64 `protobuf:"varint,12,opt,name=seq,proto3" json:"seq,omitempty"`
+	// The lane in which it ended. Level 10.
+	Lane string `protobuf:"bytes,13,opt,name=lane,proto3" json:"lane,omitempty"`
+	// Its 429s. Level 10.
+	Throttles     uint32 `protobuf:"varint,14,opt,name=throttles,proto3" json:"throttles,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1136,6 +1140,20 @@ func (x *FinishedJob) GetSeq() uint64 {
 	return 0
 }
 
+func (x *FinishedJob) GetLane() string {
+	if x != nil {
+		return x.Lane
+	}
+	return ""
+}
+
+func (x *FinishedJob) GetThrottles() uint32 {
+	if x != nil {
+		return x.Throttles
+	}
+	return 0
+}
+
 var File_admit_storage_v1_records_proto protoreflect.FileDescriptor
 
 const file_admit_storage_v1_records_proto_rawDesc = "" +
@@ -1213,7 +1231,7 @@ const file_admit_storage_v1_records_proto_rawDesc = "" +
 	"\abudgets\x18\x06 \x01(\tR\abudgets\"R\n" +
 	"\vFinishedRow\x12\x12\n" +
 	"\x04pool\x18\x01 \x01(\tR\x04pool\x12/\n" +
-	"\x03job\x18\x02 \x01(\v2\x1d.admit.storage.v1.FinishedJobR\x03job\"\xc2\x02\n" +
+	"\x03job\x18\x02 \x01(\v2\x1d.admit.storage.v1.FinishedJobR\x03job\"\xf4\x02\n" +
 	"\vFinishedJob\x12\x16\n" +
 	"\x06tenant\x18\x01 \x01(\tR\x06tenant\x12\x10\n" +
 	"\x03key\x18\x02 \x01(\tR\x03key\x12\x1a\n" +
@@ -1229,7 +1247,9 @@ const file_admit_storage_v1_records_proto_rawDesc = "" +
 	" \x01(\x03R\n" +
 	"finishedAt\x12\x0e\n" +
 	"\x02at\x18\v \x01(\x03R\x02at\x12\x10\n" +
-	"\x03seq\x18\f \x01(\x04R\x03seqB:Z8github.com/admitd/admit/proto/admit/storage/v1;storagev1b\x06proto3"
+	"\x03seq\x18\f \x01(\x04R\x03seq\x12\x12\n" +
+	"\x04lane\x18\r \x01(\tR\x04lane\x12\x1c\n" +
+	"\tthrottles\x18\x0e \x01(\rR\tthrottlesB:Z8github.com/admitd/admit/proto/admit/storage/v1;storagev1b\x06proto3"
 
 var (
 	file_admit_storage_v1_records_proto_rawDescOnce sync.Once

@@ -151,9 +151,11 @@ type EntryRow struct {
 	// The delay that this release gave, in seconds rounded up, or -1 if it gave a time. Level 10.
 	NamedDelay int32 `protobuf:"zigzag32,67,opt,name=named_delay,json=namedDelay,proto3" json:"named_delay,omitempty"`
 	// Whether a RunNow arrived during its claim. Level 10.
-	Hurried       bool `protobuf:"varint,68,opt,name=hurried,proto3" json:"hurried,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	Hurried bool `protobuf:"varint,68,opt,name=hurried,proto3" json:"hurried,omitempty"`
+	// The 429s of this run before those in `throttled`, up to 65,535. Level 10.
+	ThrottledEarlier uint32 `protobuf:"varint,69,opt,name=throttled_earlier,json=throttledEarlier,proto3" json:"throttled_earlier,omitempty"`
+	unknownFields    protoimpl.UnknownFields
+	sizeCache        protoimpl.SizeCache
 }
 
 func (x *EntryRow) Reset() {
@@ -590,6 +592,13 @@ func (x *EntryRow) GetHurried() bool {
 		return x.Hurried
 	}
 	return false
+}
+
+func (x *EntryRow) GetThrottledEarlier() uint32 {
+	if x != nil {
+		return x.ThrottledEarlier
+	}
+	return 0
 }
 
 // Attempt is a failed attempt at a job.
@@ -2623,7 +2632,7 @@ var File_admit_storage_v1_work_rows_proto protoreflect.FileDescriptor
 
 const file_admit_storage_v1_work_rows_proto_rawDesc = "" +
 	"\n" +
-	" admit/storage/v1/work_rows.proto\x12\x10admit.storage.v1\x1a\x1eadmit/storage/v1/command.proto\x1a\"admit/storage/v1/due_command.proto\x1a\x1dadmit/storage/v1/policy.proto\"\xb1\r\n" +
+	" admit/storage/v1/work_rows.proto\x12\x10admit.storage.v1\x1a\x1eadmit/storage/v1/command.proto\x1a\"admit/storage/v1/due_command.proto\x1a\x1dadmit/storage/v1/policy.proto\"\xde\r\n" +
 	"\bEntryRow\x12\x16\n" +
 	"\x06tenant\x18\x01 \x01(\x04R\x06tenant\x12\x10\n" +
 	"\x03key\x18\x02 \x01(\tR\x03key\x12\x12\n" +
@@ -2691,7 +2700,8 @@ const file_admit_storage_v1_work_rows_proto_rawDesc = "" +
 	"\x05named\x18B \x01(\rR\x05named\x12\x1f\n" +
 	"\vnamed_delay\x18C \x01(\x11R\n" +
 	"namedDelay\x12\x18\n" +
-	"\ahurried\x18D \x01(\bR\ahurried\"\x91\x01\n" +
+	"\ahurried\x18D \x01(\bR\ahurried\x12+\n" +
+	"\x11throttled_earlier\x18E \x01(\rR\x10throttledEarlier\"\x91\x01\n" +
 	"\aAttempt\x12\x16\n" +
 	"\x06number\x18\x01 \x01(\x05R\x06number\x12\x18\n" +
 	"\aoutcome\x18\x02 \x01(\rR\aoutcome\x12\x19\n" +

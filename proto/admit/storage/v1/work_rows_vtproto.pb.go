@@ -49,6 +49,13 @@ func (m *EntryRow) MarshalToSizedBufferVT(dAtA []byte) (int, error) {
 		i -= len(m.unknownFields)
 		copy(dAtA[i:], m.unknownFields)
 	}
+	if m.ThrottledEarlier != 0 {
+		i = protohelpers.EncodeVarint(dAtA, i, uint64(m.ThrottledEarlier))
+		i--
+		dAtA[i] = 0x4
+		i--
+		dAtA[i] = 0xa8
+	}
 	if m.Hurried {
 		i--
 		if m.Hurried {
@@ -2388,6 +2395,9 @@ func (m *EntryRow) SizeVT() (n int) {
 	if m.Hurried {
 		n += 3
 	}
+	if m.ThrottledEarlier != 0 {
+		n += 2 + protohelpers.SizeOfVarint(uint64(m.ThrottledEarlier))
+	}
 	n += len(m.unknownFields)
 	return n
 }
@@ -4469,6 +4479,25 @@ func (m *EntryRow) UnmarshalVT(dAtA []byte) error {
 				}
 			}
 			m.Hurried = bool(v != 0)
+		case 69:
+			if wireType != 0 {
+				return fmt.Errorf("proto: wrong wireType = %d for field ThrottledEarlier", wireType)
+			}
+			m.ThrottledEarlier = 0
+			for shift := uint(0); ; shift += 7 {
+				if shift >= 64 {
+					return protohelpers.ErrIntOverflow
+				}
+				if iNdEx >= l {
+					return io.ErrUnexpectedEOF
+				}
+				b := dAtA[iNdEx]
+				iNdEx++
+				m.ThrottledEarlier |= uint32(b&0x7F) << shift
+				if b < 0x80 {
+					break
+				}
+			}
 		default:
 			iNdEx = preIndex
 			skippy, err := protohelpers.Skip(dAtA[iNdEx:])

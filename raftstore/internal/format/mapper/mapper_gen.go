@@ -577,6 +577,7 @@ func EntryRowFromStorage(source *v1.EntryRow) admission.JobRow {
 		admissionJobRow.Named = narrowUint8((*source).Named)
 		admissionJobRow.NamedDelay = (*source).NamedDelay
 		admissionJobRow.Hurried = (*source).Hurried
+		admissionJobRow.ThrottledEarlier = (*source).ThrottledEarlier
 	}
 	return admissionJobRow
 }
@@ -688,6 +689,7 @@ func FillEntryRow(target *v1.EntryRow, source *admission.JobRow) {
 		target.Named = widenUint8(source.Named)
 		target.NamedDelay = source.NamedDelay
 		target.Hurried = source.Hurried
+		target.ThrottledEarlier = source.ThrottledEarlier
 	}
 }
 func FillKeyRow(target *v1.KeyRow, source admission.KeyRow) {
@@ -2384,6 +2386,8 @@ func finishedJobToPStoragev1FinishedJob(source admission.FinishedJob) *v1.Finish
 	storagev1FinishedJob.FinishedAt = logtimeWallToInt64(source.FinishedAt)
 	storagev1FinishedJob.At = logtimeInstantToInt64(source.At)
 	storagev1FinishedJob.Seq = source.Seq
+	storagev1FinishedJob.Lane = source.Lane
+	storagev1FinishedJob.Throttles = widenUint16(source.Throttles)
 	return &storagev1FinishedJob
 }
 func limitBoundaryToPStoragev1Boundary(source admission.Boundary) *v1.Boundary {
@@ -2841,6 +2845,7 @@ func pStoragev1FinishedJobToFinishedJob(source *v1.FinishedJob) admission.Finish
 		finishedJob.Key = (*source).Key
 		finishedJob.Category = (*source).Category
 		finishedJob.Outcome = admission.FinishedOutcome(narrowUint8((*source).Outcome))
+		finishedJob.Throttles = narrowUint16((*source).Throttles)
 		finishedJob.Attempts = (*source).Attempts
 		finishedJob.WorkerID = (*source).WorkerId
 		finishedJob.FailureCode = (*source).FailureCode
@@ -2849,6 +2854,7 @@ func pStoragev1FinishedJobToFinishedJob(source *v1.FinishedJob) admission.Finish
 		finishedJob.FinishedAt = admission.Wall((*source).FinishedAt)
 		finishedJob.At = admission.Instant((*source).At)
 		finishedJob.Seq = (*source).Seq
+		finishedJob.Lane = (*source).Lane
 	}
 	return finishedJob
 }

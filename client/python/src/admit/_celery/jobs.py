@@ -119,7 +119,8 @@ class Jobs:
     def _is_scheduled(self, payload: Payload) -> bool:
         return payload.tenant is None or self.entry(payload.tenant, payload.key) is not None
 
-    def remove(self, tenant: str, payload: Payload) -> None:
-        self.client.unschedule(self.pool, tenant, payload.key)
+    def remove(self, tenant: str, payload: Payload) -> _schedule.CancelResult:
+        result = self.client.unschedule(self.pool, tenant, payload.key)
         if not self.store.swap(payload, None) and (retry := self.store.get(payload.key)) and retry.tenant == tenant:
             self.remove(tenant, retry)  # a running attempt has just stored it
+        return result

@@ -44,7 +44,7 @@ class ListFinishedResponse(_message.Message):
     def __init__(self, jobs: _Optional[_Iterable[_Union[FinishedJob, _Mapping]]] = ..., next_page_token: _Optional[str] = ..., recorded: _Optional[bool] = ..., url: _Optional[str] = ..., log_index: _Optional[int] = ..., age: _Optional[_Union[datetime.timedelta, _duration_pb2.Duration, _Mapping]] = ...) -> None: ...
 
 class FinishedJob(_message.Message):
-    __slots__ = ("tenant", "key", "category", "outcome", "attempts", "worker_id", "failure_code", "due_at", "started_at", "finished_at", "url")
+    __slots__ = ("tenant", "key", "category", "outcome", "attempts", "worker_id", "failure_code", "due_at", "started_at", "finished_at", "url", "waited", "throttles", "last_failure_code")
     class Outcome(int, metaclass=_enum_type_wrapper.EnumTypeWrapper):
         __slots__ = ()
         OUTCOME_UNSPECIFIED: _ClassVar[FinishedJob.Outcome]
@@ -66,6 +66,9 @@ class FinishedJob(_message.Message):
     STARTED_AT_FIELD_NUMBER: _ClassVar[int]
     FINISHED_AT_FIELD_NUMBER: _ClassVar[int]
     URL_FIELD_NUMBER: _ClassVar[int]
+    WAITED_FIELD_NUMBER: _ClassVar[int]
+    THROTTLES_FIELD_NUMBER: _ClassVar[int]
+    LAST_FAILURE_CODE_FIELD_NUMBER: _ClassVar[int]
     tenant: str
     key: str
     category: str
@@ -77,4 +80,7 @@ class FinishedJob(_message.Message):
     started_at: _timestamp_pb2.Timestamp
     finished_at: _timestamp_pb2.Timestamp
     url: str
-    def __init__(self, tenant: _Optional[str] = ..., key: _Optional[str] = ..., category: _Optional[str] = ..., outcome: _Optional[_Union[FinishedJob.Outcome, str]] = ..., attempts: _Optional[int] = ..., worker_id: _Optional[str] = ..., failure_code: _Optional[str] = ..., due_at: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., started_at: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., finished_at: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., url: _Optional[str] = ...) -> None: ...
+    waited: _duration_pb2.Duration
+    throttles: int
+    last_failure_code: str
+    def __init__(self, tenant: _Optional[str] = ..., key: _Optional[str] = ..., category: _Optional[str] = ..., outcome: _Optional[_Union[FinishedJob.Outcome, str]] = ..., attempts: _Optional[int] = ..., worker_id: _Optional[str] = ..., failure_code: _Optional[str] = ..., due_at: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., started_at: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., finished_at: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., url: _Optional[str] = ..., waited: _Optional[_Union[datetime.timedelta, _duration_pb2.Duration, _Mapping]] = ..., throttles: _Optional[int] = ..., last_failure_code: _Optional[str] = ...) -> None: ...
