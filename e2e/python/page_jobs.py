@@ -96,7 +96,7 @@ def runs_now_and_cancels_dead_runs(page: Page) -> None:
     (claim,) = api.call("AdmissionService/NextDue", tenant="feeds")["claims"]
 
     expect(ask(page, "Cancel job poll")).to_contain_text("Its dead runs are removed too.")
-    confirm(page, "Cancelled job poll.")
+    confirm(page, "Cancelled job poll. A worker has it, and may still finish it.")
     expect(page.locator(".dead-runs")).to_have_count(0)
     assert api.keys("feeds", "DEAD") == []
 
