@@ -165,8 +165,10 @@ func (c *census) checkEntries() {
 			c.checkQueued(where, e)
 			if e.tried() {
 				retrying[f.lane]++
-				_, found := f.lane.retrying.jobs.Get(e.retryPlace())
+				tree, item := f.lane.retrying.slot(e)
+				indexed, found := tree.Get(item)
 				c.equal(where+" is among its lane's retries", found, true)
+				c.equal(where+" is indexed with its last failure", indexed.failure == item.failure, true)
 			}
 		case jobClaimed:
 			c.claims[e.claim] = e
@@ -190,7 +192,7 @@ func (c *census) checkEntries() {
 		c.equal("pool "+p.name+" categories", p.categoryUse, maps.Collect(maps.All(categories[p])))
 		for _, l := range p.lanes {
 			c.equal("lane "+l.name+" entries", l.jobs, lanes[l])
-			c.equal("lane "+l.name+" retries", l.retrying.jobs.Len(), retrying[l])
+			c.equal("lane "+l.name+" retries", l.retrying.failed.Len()+l.retrying.throttled.Len(), retrying[l])
 		}
 		for _, t := range p.tenants.Unordered() {
 			c.equal("tenant "+t.id+" entries", t.jobs, tenants[t])

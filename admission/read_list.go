@@ -26,6 +26,8 @@ type ListFilter struct {
 	OnlyQueued, OnlyClaimed bool
 	// Retrying selects the jobs that LaneHealth.Retrying counts.
 	Retrying bool
+	// FailureCode selects the retrying jobs whose last failure had this code.
+	FailureCode string
 }
 
 // ListedJob is the public view of a job.

@@ -100,6 +100,7 @@ func (im *Image) scanListed(f *ListFilter, after place, visit func(*dueJob)) *Er
 func (f *ListFilter) selects(e *dueJob, after place) bool {
 	return ((e.state == jobQueued && !f.OnlyClaimed) || (e.state == jobClaimed && !f.OnlyQueued)) &&
 		(!f.Retrying || (e.state == jobQueued && e.tried())) &&
+		(f.FailureCode == "" || e.retriesWith(f.FailureCode)) &&
 		e.keyMatches(f.KeyPrefix, f.ExactKey) &&
 		(f.Lane == "" || e.flow().lane.name == f.Lane) &&
 		(f.Group == "" || e.queue.group == f.Group) &&

@@ -20,6 +20,12 @@ pools:
   lanes: [{name: high}, {name: low, min_share: 10}]
   buckets: [{name: host, scope: KEY, key: host, all_tenants: true, capacity: 1, refill: 1, period: 1h}]
 - name: recovered
+- name: failing
+  retry: {base: 1h, max: 1h}
+- name: hung
+  permit_ttl: 10m
+  max_active: 1
+- name: unserved
 - name: jobs
   retry: {base: 1h, max: 1h}
 `

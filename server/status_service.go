@@ -62,6 +62,7 @@ func readHealth(p *convert.Health, st *admission.State, at admission.Instant, w 
 	p.Moves = slices.DeleteFunc(slices.Clone(st.Moves()), func(m admission.PoolMove) bool { return pool != "" && m.Pool != pool })
 	for _, h := range p.Pools {
 		p.Limits[h.Pool] = st.Limits(at, h.Pool)
+		p.Failures[h.Pool] = st.Failures(h.Pool)
 		_, p.Stopping[h.Pool] = st.Stopping(at, h.Pool)
 	}
 }

@@ -50,6 +50,14 @@ def prepare() -> None:
     api.call("AdmissionService/Acquire", "hosts", tenant="late", keys={"host": "a"})
     api.kill("bank", "code", "late", deadline_in="3600s")
     api.kill("bank", "letter", "late")
+    for key, code in (("slow", "Timeout"), ("first", "http.500"), ("second", "http.500")):
+        api.schedule("acme", key, pool="failing")
+        (claim,) = api.call("AdmissionService/NextDue", "failing", max_wait="30s")["claims"]
+        release = {"token": claim["permit"]["token"], "outcome": "OUTCOME_FAILED", "failure_code": code}
+        api.send("AdmissionService/Release", release)
+    api.schedule("acme", "hangs", "waits", pool="hung")
+    api.call("AdmissionService/NextDue", "hung", max_wait="30s")
+    api.schedule("acme", "unclaimed", pool="unserved")
 
 
 def names_a_bucket_with_categories(page: Page) -> None:
@@ -144,13 +152,43 @@ def clears_the_banner_after_recovery(page: Page) -> None:
     expect(page.locator(".outcomes.severe")).to_have_count(0)
 
 
-def keeps_the_banner_away_when_idle(page: Page) -> None:
-    def a_minute_later(route: Route) -> None:
-        body = route.fetch().json()
-        for lane in body.get("traffic", {}).get("outcomes", []):
-            lane.pop("last_minute", None)
-        route.fulfill(json=body)
+def a_minute_later(route: Route) -> None:
+    body = route.fetch().json()
+    for lane in body.get("traffic", {}).get("outcomes", []):
+        lane.pop("last_minute", None)
+    route.fulfill(json=body)
 
+
+def names_the_failure_code_while_jobs_retry(page: Page) -> None:
+    page.route("**/TopShed", a_minute_later)
+    page.goto(url + "#failing")
+    expect(page.locator(".outcomes.severe")).to_contain_text("3 jobs in lane default failed, most often with http.500")
+    expect(page.locator(".held")).to_contain_text("3 jobs wait for a retry")
+    page.get_by_role("link", name="See the jobs").click()
+    expect(page.locator(".list tbody th")).to_have_count(2)
+    page.goto(url + "#jobs")
+    expect(page.locator(".outcomes")).to_contain_text("1 job will be retried after a 429")
+
+
+def links_a_failure_code_to_its_retrying_jobs(page: Page) -> None:
+    page.goto(url + "#failing/job?tenant=acme&key=slow")
+    page.locator(".attempts").get_by_role("link", name="Timeout").click()
+    expect(page.locator(".list tbody th")).to_have_text(["slow"])
+
+
+def shows_faults_on_the_cards_of_other_pools(page: Page) -> None:
+    page.goto(url + "#email")
+    expect(page.locator("[data-pool=failing] [data-field=failed]")).to_have_text("3 failed: http.500")
+    expect(page.locator("[data-pool=unserved] [data-field=unpolled]")).to_have_text("no worker")
+    expect(page.locator("[data-pool=failing] [data-field=unpolled]")).to_have_count(0)
+
+
+def says_that_nothing_succeeds(page: Page) -> None:
+    page.goto(url + "#hung")
+    expect(page.locator(".outcomes")).to_contain_text("Work is running, but nothing has succeeded for")
+
+
+def keeps_the_banner_away_when_idle(page: Page) -> None:
     page.route("**/TopShed", a_minute_later)
     page.goto(url + "#recovered")
     expect(page.locator(".traffic .legend")).to_be_visible()
@@ -176,6 +214,10 @@ with sync_playwright() as playwright:
         warns_that_redrive_drops_the_deadline,
         clears_the_banner_after_recovery,
         keeps_the_banner_away_when_idle,
+        names_the_failure_code_while_jobs_retry,
+        links_a_failure_code_to_its_retrying_jobs,
+        shows_faults_on_the_cards_of_other_pools,
+        says_that_nothing_succeeds,
     ):
         page = new_page(chrome, viewport={"width": 1280, "height": 800})
         page.goto(url + "#token=" + admin)

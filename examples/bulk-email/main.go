@@ -41,7 +41,7 @@ func send(_ context.Context, batch []*client.Claim) error {
 		return client.Throttled{RetryAfter: time.Duration(seconds) * time.Second}
 	}
 	if resp.StatusCode/100 != 2 {
-		return fmt.Errorf("HTTP %d", resp.StatusCode)
+		return client.Failure{Code: fmt.Sprintf("http.%d", resp.StatusCode)}
 	}
 	var results map[string]string
 	if err := json.NewDecoder(resp.Body).Decode(&results); err != nil {

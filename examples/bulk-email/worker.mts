@@ -9,7 +9,10 @@ async function send(batch: Claim[]): Promise<void> {
     signal: AbortSignal.timeout(batch[0].category === 'login-code' ? 5_000 : 60_000),
   });
   if (response.status === 429) throw new Throttled({ retryAfterMs: 1000 * Number(response.headers.get('Retry-After')) });
-  if (!response.ok) throw new Error(`HTTP ${response.status}`);
+  if (!response.ok) {
+    for (const job of batch) job.setFailureCode(`http.${response.status}`);
+    throw new Error(`HTTP ${response.status}`);
+  }
   const results = (await response.json()) as Record<string, string>;
   batch.forEach((job, i) => {
     const result = results[messages[i]];

@@ -17,6 +17,8 @@ def send(batch: list[admit.Claim]) -> None:
         if error.code == 429:
             seconds = error.headers.get("Retry-After", "")
             raise admit.Throttled(int(seconds) if seconds.isdigit() else None) from error
+        for job in batch:
+            job.set_failure_code(f"http.{error.code}")
         raise
     for message, job in jobs.items():
         result = results.get(message)

@@ -94,4 +94,4 @@ function buttons(pool, why, entry) {
 }
 
 const attempts = (entry) => table("Failed attempts", ["attempt", "ended", "outcome", "failure code", "worker"].map((name) => ({ name })),
-  (entry.history ?? []).map((a) => ({ cells: ["#" + count(a.number), time(a.ended_at), outcome(a), failureCode(a), text(a.worker_id)] })), "None.");
+  (entry.history ?? []).map((a) => ({ cells: ["#" + count(a.number), time(a.ended_at), outcome(a), failureCode(a, entry), text(a.worker_id)] })), "None.");

@@ -19,7 +19,8 @@ const previous = new Map(); // maps a page token to the previous page's, since t
 const deadFilter = ({ tenant, lane, key, exact_key, code }) => ({ tenant, lane, key_prefix: key, exact_key, failure_code: code });
 const readDead = (r) => read("DueWorkService/ListDead", { pool: r.pool, filter: deadFilter(r), page_size, page_token: r.page });
 const readEntries = (r, state) => read("DueWorkService/ListEntries", {
-  pool: r.pool, tenant: r.tenant, lane: r.lane, group: r.group, key_prefix: r.key, exact_key: r.exact_key, retrying: r.retrying ? true : undefined, state, page_size, page_token: r.page,
+  pool: r.pool, tenant: r.tenant, lane: r.lane, group: r.group, key_prefix: r.key, exact_key: r.exact_key, retrying: r.retrying ? true : undefined,
+  failure_code: r.code, state, page_size, page_token: r.page,
 });
 
 async function readRunning(route) {
@@ -35,7 +36,7 @@ export const lists = new Map(Object.entries({
     table: (_pool, _title, found, none, route) => tenantTable(found, route, none),
   },
   queued: {
-    title: "Queued jobs", order: "by due time", filters: ["key", "tenant", "lane", "group", "retrying"], read: (r) => readEntries(r, "ENTRY_STATE_QUEUED"),
+    title: "Queued jobs", order: "by due time", filters: ["key", "tenant", "lane", "group", "retrying", "code"], read: (r) => readEntries(r, "ENTRY_STATE_QUEUED"),
     table: jobs("key", "tenant", "lane", "due", "attempts", "lock key", "failure code"),
   },
   running: {

@@ -24,12 +24,12 @@ const patience = 4000; // ms that a poll may take before the page counts as stal
 const cardsPerLook = 8; // how many other pools' traffic is fetched on each such poll
 
 const login = document.getElementById("login"), loginError = document.getElementById("login-error");
-const seen = { route: {}, found: null, pool: "", recalled: "", ...unseen(), members: null, traffic: new Map(), period: periods.minute, policies: null };
+const seen = { route: {}, found: null, pool: "", recalled: "", ...unseen(), members: null, traffic: new Map(), unpolled: new Map(), period: periods.minute, policies: null };
 let nextCard = 0, policyRevision, loaded = "", loads = 0, loading = false;
 let beats = 0, loadedStale = false, locked = false, timer = 0, busy = false;
 
 function unseen() {
-  return { held: [], backlog: [], unpolled: [], tenants: null, permits: null, events: null, find: "", matches: null };
+  return { held: [], backlog: [], tenants: null, permits: null, events: null, find: "", matches: null };
 }
 
 // look is one poll: it fetches the data that is due for a refresh, renders it, and schedules the next poll.
@@ -108,8 +108,8 @@ async function lookCloser(closely) {
     const permits = await read("StatusService/ListPermits", { pool, page_size: 10 });
     const events = await readEvents(pool, seen.policies?.get(pool));
     if (openPool()) await checkForFinishedJobs(openPool());
-    const unpolled = openPool() ? await readUnpolled(openPool()) : [];
-    if (pool === seen.pool) Object.assign(seen, { tenants, permits, events, unpolled });
+    await checkWorkers(pool);
+    if (pool === seen.pool) Object.assign(seen, { tenants, permits, events });
     seen.members = await members();
     await readCards();
   }
@@ -135,14 +135,20 @@ async function readPolicy() {
   policyRevision = revision;
 }
 
-// readCards refreshes the traffic of the other pools in turn.
+async function checkWorkers(name) {
+  const pool = seen.health?.pools?.find((p) => p.pool === name);
+  seen.unpolled.set(name, pool ? await readUnpolled(pool) : []);
+}
+
+// readCards refreshes the traffic and the missing workers of the other pools in turn.
 async function readCards() {
   const names = seen.health.pools.map((p) => p.pool), others = names.filter((name) => name !== seen.pool);
-  for (const name of seen.traffic.keys()) if (!names.includes(name)) seen.traffic.delete(name);
+  for (const known of [seen.traffic, seen.unpolled]) for (const name of known.keys()) if (!names.includes(name)) known.delete(name);
   for (let i = 0; i < Math.min(others.length, cardsPerLook); i++) {
     const pool = others[nextCard++ % others.length];
     const top = await read("StatusService/TopShed", { pool, n: 1 }).catch(() => ({}));
     if (pool !== seen.pool) seen.traffic.set(pool, top.traffic ?? null);
+    await checkWorkers(pool);
   }
 }
 
@@ -206,7 +212,7 @@ document.querySelector("#login form").onsubmit = (event) => {
   locked = false;
   loaded = "";
   loads++;
-  Object.assign(seen, { health: null, found: null, policies: null, ...unseen() }); // the new token may see less
+  Object.assign(seen, { health: null, found: null, policies: null, unpolled: new Map(), ...unseen() }); // the new token may see less
   loginError.textContent = "The previous token was rejected.";
   look();
 };

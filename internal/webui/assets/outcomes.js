@@ -1,13 +1,16 @@
-// How a pool's permits ended. Like grants, these counts include each job of a batch.
+// How a pool's permits ended, and why its jobs are retried. Like grants, these counts include each job of a batch.
 
 import { h } from "./dom.js";
-import { count, noun, number, percent, seconds, span } from "./words.js";
+import { inPool } from "./route.js";
+import { count, noun, number, percent, plural, seconds, span } from "./words.js";
 
 // The API's outcomes, each with its color in the traffic chart's legend.
 export const outcomeColors = { done: "stack3", throttled: "bad", failed: "stack1", dead: "stack1", expired: "stack1", revoked: "stack1", cancelled: "rest", not_started: "rest", snoozed: "rest" };
 export const failures = ["failed", "dead", "expired", "revoked"];
 
 const alarming = 0.3; // as in the alert AdmitProviderRefusing
+const recentSamples = 3; // 15 s
+const mostLanes = 3; // how many lanes' failures the headline names
 
 export const countOf = (outcomes, names) => names.reduce((n, name) => n + number(outcomes?.[name]), 0);
 
@@ -34,7 +37,7 @@ function refusingFor(samples, paused) {
   if (paused && last >= 0 && unsuccessful.filter(throttled).length < 2) {
     return total(unsuccessful.filter((s) => samples.indexOf(s) >= last), (s) => seconds(s.interval));
   }
-  if (unsuccessful.filter(throttled).length < 2 || !(paused || unsuccessful.slice(-3).some(throttled))) return 0;
+  if (unsuccessful.filter(throttled).length < 2 || !(paused || unsuccessful.slice(-recentSamples).some(throttled))) return 0;
   const outage = unsuccessful.slice(unsuccessful.findIndex(throttled));
   return total(outage, throttled) < alarming * total(outage, (s) => number(s.granted)) ? 0 : total(outage, (s) => seconds(s.interval));
 }
@@ -45,17 +48,44 @@ function succeeding(samples) {
   return samples.findLastIndex((s) => number(s.outcomes?.done) > 0) > samples.findLastIndex(bad);
 }
 
-// headline reports 429s and failures in words, or nothing if there were none. `when` names the period of `e`.
+// withoutSuccess returns for how many seconds permits have been held while none succeeded, or 0 if that is not long. A call that
+// hangs has no outcome until it times out, so this is its only sign.
+function withoutSuccess(samples, oldestPermit) {
+  const since = samples.slice(samples.findLastIndex((s) => number(s.outcomes?.done) > 0) + 1), sum = (some) => some.reduce((n, s) => n + seconds(s.interval), 0);
+  const time = Math.min(sum(since), seconds(oldestPermit?.held_for) ?? 0);
+  return since.length >= recentSamples && time >= sum(since.slice(-recentSamples)) ? time : 0;
+}
+
+// failedLanes returns the lanes whose jobs wait for a retry after a failure, the one with the most first.
+export const failedLanes = (pool) => (pool.lanes ?? []).filter((l) => number(l.failed) > 0).sort((a, b) => b.failed - a.failed);
+
+// failedJobs is the route parameters of the list of a lane's jobs that retry with its commonest failure code.
+export const failedJobs = (l) => ({ lane: l.lane, retrying: "yes", code: l.failure_code });
+
+const link = (view, parameters, words) => h("a", { class: "link", href: inPool(view, parameters) }, words);
+
+const failedLine = (l) => h("strong", {}, `${plural(l.failed, "job")} in lane ${l.lane} failed`, l.failure_code && [number(l.failed) > 1 ? ", most often with " : " with ", h("bdi", {}, l.failure_code)],
+  ", and will be retried. ", link("queued", failedJobs(l), "See the jobs"), " ");
+
+// headline reports 429s, failures and calls that do not end, or nothing if there are none. `when` names the period of `e`.
+// What it says of jobs comes from the pool's state, so it lasts through a backoff that is longer than the period.
 // It raises no alarm once nothing is paused or retrying, and work succeeds again.
-export function headline(traffic, e, when, { paused, retrying }) {
+export function headline(traffic, e, when, { pool, paused, oldestPermit }) {
   const failed = countOf(e, failures), share = (n) => `${count(n)} of ${count(e.attempts)} ${noun(e.attempts, "attempt")} (${percent(n / e.attempts)})`;
-  if (!e.throttled && !failed) return null;
-  const outage = refusingFor(traffic.samples ?? [], paused);
-  const over = !paused && !retrying && succeeding(traffic.samples ?? []);
-  const severe = outage > 0 || e.refusedLanes.length > 0 || !over && e.throttled + failed >= alarming * e.attempts;
+  const samples = traffic?.samples ?? [], total = (field) => (pool.lanes ?? []).reduce((n, l) => n + number(l[field]), 0);
+  const failing = failedLanes(pool), retrying = total("retrying"), throttledJobs = retrying - total("failed");
+  const stuck = (retrying + total("depth") > 0 || pool.held?.length > 0) && withoutSuccess(samples, oldestPermit);
+  if (!e.throttled && !failed && !retrying && !stuck) return null;
+  const outage = refusingFor(samples, paused);
+  const over = !paused && !retrying && succeeding(samples);
+  const alarmed = e.throttled + failed > 0 && e.throttled + failed >= alarming * e.attempts;
+  const severe = outage > 0 || e.refusedLanes.length > 0 || !over && alarmed || retrying > 0 && !e.done;
   return h("p", { class: severe ? "outcomes severe" : "outcomes", "data-key": "outcomes" },
     outage > 0 && h("strong", {}, `The provider is refusing: nothing has succeeded for ${span(outage)}. `),
     !outage && e.refusedLanes.length > 0 && h("strong", {}, `The provider is refusing ${noun(e.refusedLanes.length, "lane")} ${e.refusedLanes.join(", ")}: nothing there has succeeded. `),
+    stuck > 0 && h("strong", {}, `Work is running, but nothing has succeeded for ${span(stuck)}. If it should be quicker, the provider or the handler hangs. `, link("permits", {}, "See what runs"), " "),
+    failing.slice(0, mostLanes).map(failedLine),
     e.throttled > 0 && [h("b", {}, `The provider returned 429 for ${share(e.throttled)}`), ` ${when}, in ${noun(e.throttledLanes.length, "lane")} ${e.throttledLanes.join(", ")}. `],
+    !e.throttled && throttledJobs > 0 && [link("queued", { retrying: "yes" }, plural(throttledJobs, "job")), " will be retried after a 429. "],
     failed > 0 && [h("b", {}, `${share(failed)} failed`), ` ${when}`, failed > e.failed && ` (${failures.filter((name) => e[name]).map((name) => `${count(e[name])} ${name}`).join(", ")})`, "."]);
 }

@@ -1,7 +1,8 @@
 // Tables of jobs and permits, with the buttons for each row.
 
+import { tenantScope } from "./api.js";
 import { h, table } from "./dom.js";
-import { count, howOften, moment, plural, short, span } from "./words.js";
+import { count, howOften, moment, number, plural, short, span } from "./words.js";
 import { inPool } from "./route.js";
 import { tenantLink } from "./shares.js";
 import { cancelButton, redriveButton, revokeButton, revokeWorkerButton } from "./actions.js";
@@ -14,8 +15,14 @@ export const jobLink = (tenant, key) => h("a", { class: "link", href: inPool("jo
 export const time = (timestamp) => h("time", { datetime: timestamp, title: timestamp }, moment(timestamp));
 export const text = (value) => value ? h("bdi", {}, value) : "–";
 export const outcome = (attempt) => short(attempt.outcome, "OUTCOME_");
-export const failureCode = ({ failure_code: code }) =>
-  code ? h("a", { class: "link quiet", href: inPool("dead", { code }), title: "List the dead jobs with this code" }, h("bdi", {}, code)) : "–";
+
+// failureCode shows the code of one of a job's attempts. It links to a list only if that list has this job.
+export function failureCode({ failure_code: code }, entry) {
+  const state = stateOf(entry), retrying = state === "QUEUED" && number(entry.attempts) > 0;
+  if (!code || code !== last(entry).failure_code || !(retrying || state === "DEAD")) return text(code);
+  const href = inPool(retrying ? "queued" : "dead", { code, tenant: tenantScope() && entry.tenant });
+  return h("a", { class: "link quiet", href, title: `List the ${retrying ? "retrying" : "dead"} jobs with this code` }, h("bdi", {}, code));
+}
 
 // A dead row has no Cancel: for an occurrence of a recurring job, that would remove the job instead.
 export const jobButtons = (pool, e) => stateOf(e) === "DEAD" ? [redriveButton(pool, e)] : [e.fence && revokeButton(pool, e), cancelButton(pool, e)];
@@ -36,7 +43,7 @@ const jobColumns = {
   attempts: (e) => [`${count(e.attempts)} of ${count(e.max_attempts)}`, e.throttles && [" ", h("span", { class: "tag warn" }, "throttled ", howOften(e.throttles))]],
   "lock key": (e) => text(e.lock_key),
   outcome: (e) => outcome(last(e)),
-  "failure code": (e) => failureCode(last(e)),
+  "failure code": (e) => failureCode(last(e), e),
   worker: (e) => text(stateOf(e) === "DEAD" ? last(e).worker_id : e.worker_id),
 };
 

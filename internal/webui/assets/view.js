@@ -3,6 +3,7 @@ import { count, noun, number, plural, span, reason, because, seconds } from "./w
 import { blocking, causeOf, freedBy } from "./clears.js";
 import { counts, during, outcomesHeadline, periods, rates, refusedTag, trafficPart } from "./traffic.js";
 import { compare, shares, summary, tenantLink } from "./shares.js";
+import { failedJobs, failedLanes } from "./outcomes.js";
 import { quota } from "./quota.js";
 import { events } from "./events.js";
 import { go, here, href, inPool } from "./route.js";
@@ -20,7 +21,7 @@ export function view(seen, act) {
   const pools = seen.health.pools ?? [];
   const pool = pools.find((p) => p.pool === seen.pool);
   return [
-    h("nav", { class: "pools", "data-key": "pools", "aria-label": "Pools" }, pools.map((p) => card(p, seen.traffic.get(p.pool), p === pool, seen.route))),
+    h("nav", { class: "pools", "data-key": "pools", "aria-label": "Pools" }, pools.map((p) => card(p, seen, p === pool))),
     pool ? poolView(pool, seen, act) : h("p", { class: "summary lost", "data-key": "none" }, pools.length ? `There is no pool “${seen.pool}”. Select one above.` : "The policy has no pools."),
   ];
 }
@@ -41,7 +42,7 @@ function poolView(pool, seen, act) {
       })),
       !detail && h("div", { class: "periods", role: "group", "aria-label": "Period" }, Object.entries(periods).map(([name, p]) =>
         h("button", { type: "button", class: "chip", "aria-pressed": String(p === seen.period), onclick: () => go(here({ period: name })) }, p.label)))),
-    stalled(pool, seen.unpolled),
+    stalled(pool, seen.unpolled.get(pool.pool) ?? []),
     detail ? h("div", { class: "column", "data-key": "detail" }, detail(pool, seen, act)) : overview(pool, seen, act),
   ];
 }
@@ -55,7 +56,7 @@ function findJob(event) {
 function overview(pool, seen, act) {
   const usage = compare(pool, seen);
   return [
-    outcomesHeadline(usage.traffic, seen.period, pool),
+    outcomesHeadline(usage.traffic, seen.period, pool, seen.permits?.permits?.find((p) => !p.share)),
     summary(usage, waits(pool, seen)),
     h("div", { class: "grid", "data-key": "pool " + pool.pool },
       held(pool, seen),
@@ -67,7 +68,8 @@ function overview(pool, seen, act) {
 
 const heldCount = (p) => (p.held ?? []).reduce((n, r) => n + number(r.tenants), 0);
 
-function card(p, traffic, chosen, route) {
+function card(p, seen, chosen) {
+  const { route } = seen, traffic = seen.traffic.get(p.pool), failing = failedLanes(p);
   const link = (view, attributes, ...words) => h("a", { ...attributes, href: href({ pool: p.pool, view }) }, words);
   const held = heldCount(p);
   return h("div", { class: chosen ? "card chosen" : "card", "data-key": p.pool, "data-pool": p.pool },
@@ -77,6 +79,9 @@ function card(p, traffic, chosen, route) {
       link("permits", { "data-field": "active" }, h("b", {}, count(p.active)), p.max_active === undefined ? noun(p.active, " permit") : ` of ${plural(p.max_active, "permit")}`),
       link("queued", { title: "Queued and running jobs" }, h("b", {}, count(p.entries)), noun(p.entries, " job")),
       link("dead", { class: number(p.dead) ? "bad" : "" }, h("b", {}, count(p.dead)), " dead"),
+      failing.length > 0 && h("a", { class: "bad", "data-field": "failed", href: href({ pool: p.pool, view: "queued", ...failing.length > 1 ? { retrying: "yes" } : failedJobs(failing[0]) }) },
+        h("b", {}, count(failing.reduce((n, l) => n + number(l.failed), 0))), " failed", failing[0].failure_code && [": ", h("bdi", {}, failing[0].failure_code)]),
+      seen.unpolled.get(p.pool)?.length > 0 && link("workers", { class: "bad", "data-field": "unpolled" }, h("b", {}, "no worker")),
       number(p.waiting) > 0 && h("span", { class: "warn" }, h("b", {}, count(p.waiting)), noun(p.waiting, " caller"), " waiting"),
       held > 0 && h("span", { class: "warn" }, h("b", {}, count(held)), " held")));
 }
@@ -84,7 +89,9 @@ function card(p, traffic, chosen, route) {
 function held(pool, seen) {
   const rows = seen.held.flatMap((t) => t.held.map((row) => ({ ...row, tenant: t.tenant })));
   const total = heldCount(pool), recent = counts(seen.traffic.get(pool.pool), seen.period);
-  const none = recent.refused ? `No waiting work is held, but calls were refused: ${count(recent.refused)} ${during(recent, seen.period)}. See Fair shares.` : "No waiting work is held.";
+  const retrying = (pool.lanes ?? []).reduce((n, l) => n + number(l.retrying), 0);
+  const none = recent.refused ? `No waiting work is held, but calls were refused: ${count(recent.refused)} ${during(recent, seen.period)}. See Fair shares.`
+    : retrying ? `No limit holds work, but ${plural(retrying, "job")} ${retrying === 1 ? "waits" : "wait"} for a retry.` : "No waiting work is held.";
   // The pool's totals count only what a limit holds, so this reason has no count.
   const unclaimed = seen.backlog.flatMap((t) => t.held).find((row) => reason(row.reason) === "WORKER_WAIT");
   const reasons = [...pool.held ?? [], ...unclaimed ? [{ reason: unclaimed.reason }] : []];

@@ -180,6 +180,9 @@ func entryScope(f admission.ListFilter) []byte {
 	if f.Group != "" {
 		scope = append(scope, "\x02"+f.Group+"\x00"...)
 	}
+	if f.FailureCode != "" {
+		scope = append(scope, "\x03"+f.FailureCode+"\x00"...)
+	}
 	return appendExact(append(scope, f.KeyPrefix...), f.ExactKey)
 }
 

@@ -107,6 +107,7 @@ func ReadListEntries(in *admitv1.ListEntriesRequest) (Listing, error) {
 			ExactKey:    c.exactKey("exact_key", in),
 			OnlyQueued:  in.GetState() == admitv1.EntryState_ENTRY_STATE_QUEUED,
 			Retrying:    in.GetRetrying(),
+			FailureCode: c.optional(c.identity, "failure_code", in.GetFailureCode()),
 			OnlyClaimed: in.GetState() == admitv1.EntryState_ENTRY_STATE_CLAIMED,
 		},
 		Size: c.orDefault("page_size", in.GetPageSize(), MaxItems, defaultPage),

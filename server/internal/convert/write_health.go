@@ -17,15 +17,19 @@ type Health struct {
 	Revision int64
 	Pools    []admission.PoolHealth
 	Moves    []admission.PoolMove
-	// Limits, Jobs and Stopping are keyed by pool name.
+	// Limits, Jobs, Failures and Stopping are keyed by pool name.
 	Limits   map[string][]admission.LimitUse
 	Jobs     map[string][]admission.LaneJobs
+	Failures map[string][]admission.LaneFailures
 	Stopping map[string][]admission.StoppingPermit
 }
 
 // NewHealth returns an empty Health.
 func NewHealth() Health {
-	return Health{Limits: map[string][]admission.LimitUse{}, Jobs: map[string][]admission.LaneJobs{}, Stopping: map[string][]admission.StoppingPermit{}}
+	return Health{
+		Limits: map[string][]admission.LimitUse{}, Jobs: map[string][]admission.LaneJobs{},
+		Failures: map[string][]admission.LaneFailures{}, Stopping: map[string][]admission.StoppingPermit{},
+	}
 }
 
 func WriteQueueHealth(p Health) *admitv1.QueueHealthResponse {
@@ -45,6 +49,11 @@ func WriteQueueHealth(p Health) *admitv1.QueueHealthResponse {
 			for _, jobs := range p.Jobs[h.Pool] {
 				if jobs.Lane == l.Lane {
 					l.RunningJobs, l.StartableJobs = jobs.Running, jobs.Startable
+				}
+			}
+			for _, failures := range p.Failures[h.Pool] {
+				if failures.Lane == l.Lane {
+					l.Failed, l.FailureCode = failures.Jobs, failures.Code
 				}
 			}
 		}

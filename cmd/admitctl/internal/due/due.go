@@ -33,7 +33,7 @@ var listedStates = map[string]admitv1.EntryState{
 
 func (a *app) dueListCommand() *cobra.Command {
 	var f cli.ListFlags
-	var state, group, keyPrefix string
+	var state, group, keyPrefix, failureCode string
 	var retrying bool
 	cmd := &cobra.Command{
 		Use:     "list POOL",
@@ -49,11 +49,13 @@ func (a *app) dueListCommand() *cobra.Command {
 	flags.StringVar(&f.Before, "before", "", "only jobs due before this time, such as 2030-01-31T12:00:00Z")
 	flags.StringVar(&state, "state", "", "filter by state: QUEUED or CLAIMED")
 	flags.BoolVar(&retrying, "retrying", false, "only jobs that wait for a retry after a failure or a 429")
+	flags.StringVar(&failureCode, "failure-code", "", "only retrying jobs whose last failure had this code")
 	flags.StringVar(&keyPrefix, "key-prefix", "", "filter by key prefix")
 	flags.IntVar(&f.Limit, "limit", 100, "maximum number of results; 0 for all")
 	cli.Complete(cmd, "state", "QUEUED", "CLAIMED")
 	cmd.RunE = a.Connects(func(ctx context.Context, c *client.Client, cmd *cobra.Command, args []string) error {
 		req := &admitv1.ListEntriesRequest{Pool: args[0], Tenant: f.Tenant, Lane: f.Lane, Group: group, KeyPrefix: keyPrefix, State: listedStates[state], Retrying: retrying}
+		req.FailureCode = failureCode
 		if state != "" && req.GetState() == admitv1.EntryState_ENTRY_STATE_UNSPECIFIED {
 			return &cli.UsageError{Problem: fmt.Sprintf(`--state: expected QUEUED or CLAIMED, got %q; "dead list" has the dead entries`, state)}
 		}

@@ -64,7 +64,7 @@ func healthText(w io.Writer, h *admitv1.QueueHealthResponse) {
 		if len(p.GetBuckets()) > 0 {
 			cli.BucketTable(w, p.GetBuckets())
 		}
-		retryingText(w, p.GetLanes())
+		retryingText(w, p)
 		stoppingText(w, p.GetPool(), p.GetStopping())
 		if n := p.GetStoppingDead(); n > 0 {
 			fmt.Fprintf(w, "stopped: %d dead letters hold up the ordered jobs behind them; see admitctl dead list %s\n", n, p.GetPool())
@@ -82,11 +82,33 @@ func healthText(w io.Writer, h *admitv1.QueueHealthResponse) {
 	}
 }
 
-func retryingText(w io.Writer, lanes []*admitv1.LaneHealth) {
-	for _, l := range lanes {
+func retryingText(w io.Writer, p *admitv1.PoolHealth) {
+	for _, l := range p.GetLanes() {
 		if l.GetRetrying() > 0 {
 			fmt.Fprintf(w, "retrying: %d in lane %s, the oldest first due %s ago\n", l.GetRetrying(), l.GetLane(), cli.Rough(l.GetRetryingAge()))
 		}
+		for _, line := range failedLines(p.GetPool(), l) {
+			fmt.Fprintln(w, line)
+		}
+	}
+}
+
+// failedLines names the commonest failure code of a lane's retrying jobs, and the command that lists them. It returns
+// nothing if none has failed.
+func failedLines(pool string, l *admitv1.LaneHealth) []string {
+	if l.GetFailed() == 0 {
+		return nil
+	}
+	cause, filter := "with no failure code", "--retrying"
+	if code := l.GetFailureCode(); code != "" {
+		cause, filter = "most often with "+code, "--failure-code "+code
+		if strings.Contains(code, "|") { // the only character of an identifier that a shell interprets
+			filter = "--failure-code '" + code + "'"
+		}
+	}
+	return []string{
+		fmt.Sprintf("failed: %d to retry in lane %s, %s", l.GetFailed(), l.GetLane(), cause),
+		fmt.Sprintf("  admitctl jobs list %s --lane %s %s", pool, l.GetLane(), filter),
 	}
 }
 

@@ -170,6 +170,7 @@ func (v topView) frame() string {
 			add("bucket %-17s %17s %s %s", clip(b.GetBucket(), 17), cli.Amount(b, b.GetLevel())+" of "+cli.Amount(b, b.GetCapacity()),
 				gauge(b.GetLevel(), b.GetCapacity(), 24), cli.BucketState(b, brief(b.GetPausedFor().AsDuration())))
 		}
+		lines = append(lines, failedLines(v.pool.GetPool(), mostFailed(v.pool))...)
 		add("")
 		lines = append(lines, v.tenantLines(frameHeight-len(lines))...)
 	}
@@ -186,10 +187,20 @@ func (v topView) tenantLines(room int) []string {
 	switch {
 	case len(v.held) > 0:
 		lines = v.heldLines(max(room/2, room-len(v.traffic.lines(room))))
-	case v.traffic.PoolTraffic != nil && !v.traffic.refusing() && len(v.traffic.throttledLanes()) == 0:
+	case v.traffic.PoolTraffic != nil && !v.traffic.refusing() && len(v.traffic.throttledLanes()) == 0 && mostFailed(v.pool) == nil:
 		lines = []string{"nobody is held back"}
 	}
 	return append(lines, v.traffic.lines(room-len(lines))...)
+}
+
+// mostFailed returns the lane in which the most jobs wait for a retry after a failure, or nil if none does.
+func mostFailed(p *admitv1.PoolHealth) (most *admitv1.LaneHealth) {
+	for _, l := range p.GetLanes() {
+		if l.GetFailed() > most.GetFailed() {
+			most = l
+		}
+	}
+	return most
 }
 
 // heldLines renders the table of held tenants in at most room lines.

@@ -79,11 +79,25 @@ func TestTopSaysNobodyIsHeldBackOnlyIfItKnows(t *testing.T) {
 	}
 }
 
+func TestTopNamesTheFailureCode(t *testing.T) {
+	pool := &admitv1.PoolHealth{Pool: "email", Lanes: []*admitv1.LaneHealth{
+		{Lane: "urgent", Failed: 1, FailureCode: "Timeout"}, {Lane: "bulk", Failed: 2, FailureCode: "http|500"},
+	}}
+	frame := topView{pool: pool, traffic: trafficView{PoolTraffic: &admitv1.PoolTraffic{}}}.frame()
+	want := "failed: 2 to retry in lane bulk, most often with http|500\n  admitctl jobs list email --lane bulk --failure-code 'http|500'\n"
+	if !strings.Contains(frame, want) || strings.Contains(frame, "nobody is held back") {
+		t.Errorf("the frame lacks %q, or plays it down:\n%s", want, frame)
+	}
+}
+
 // A frame fits 80 columns and 24 lines, whatever there is.
 func TestTopFrame(t *testing.T) {
 	troubled := busyTop()
 	troubled.trouble = strings.Repeat("can't reach it. ", 20)
-	for name, v := range map[string]topView{"busy": busyTop(), "troubled": troubled, "empty": {}} {
+	failing := busyTop()
+	failing.pool.Buckets = append(failing.pool.Buckets, failing.pool.GetBuckets()...)
+	failing.pool.Lanes[4].Failed, failing.pool.Lanes[4].FailureCode = 1, strings.Repeat("long", 32)
+	for name, v := range map[string]topView{"busy": busyTop(), "failing": failing, "troubled": troubled, "empty": {}} {
 		lines := strings.Split(strings.TrimSuffix(v.frame(), "\n"), "\n")
 		if len(lines) > frameHeight {
 			t.Errorf("%s: %d lines", name, len(lines))
