@@ -54,6 +54,10 @@ def two_tenants_see_each(page: Page) -> None:
     page.locator(".filters [name=tenant]").fill("globex")
     page.keyboard.press("Enter")
     expect(page.locator(".list tbody th")).to_have_text(["globex-dead"])
+    for key in ("acme-dead", "globex-dead"):
+        page.get_by_label("Find a job by key").fill(key)
+        page.keyboard.press("Enter")
+        expect(page.locator(".list tbody th")).to_have_text([key])
 
 
 def billing_changes_a_plan(page: Page) -> None:

@@ -1,7 +1,7 @@
 // Pages of jobs, permits and tenants. A page can cost the server a scan of the pool, so it is read on demand,
 // unless its reader marks the result as `live`, which refreshes it automatically.
 
-import { may, read, readTime } from "./api.js";
+import { may, read, readTime, tenantScope } from "./api.js";
 import { h, part } from "./dom.js";
 import { clock } from "./words.js";
 import { go, here, inPool } from "./route.js";
@@ -66,7 +66,7 @@ export const lists = new Map(Object.entries({
     table: (pool, title, found, none) => permitTable(pool, title, found.permits ?? [], none),
   },
   search: {
-    title: "Jobs", order: "exact matches first", filters: ["key", "tenant"], read: search,
+    title: "Jobs", order: "exact matches first", filters: ["key", "tenant"], read: searchScope,
     table: (pool, title, found, none) => [
       (found.entries.length > 0 || found.finished.length === 0) && jobTable(pool, title, ["key", "state", "tenant", "lane", "due", "attempts", "failure code"], found.entries, none),
       found.finished.length > 0 && [h("h4", {}, "Finished"), finishedTable("Finished jobs", found.finished)],
@@ -86,6 +86,16 @@ async function search({ pool, tenant, key }) {
   return { entries: [...exact, ...entriesOf(pages).filter((e) => e.key !== key)], more, finished };
 }
 
+// searchScope searches each of the user's tenants, if the route names none. `tenant` is the first that has more matches.
+async function searchScope(route, wanted) {
+  const results = [];
+  for (const tenant of !route.tenant && tenantScope()?.tenants || [route.tenant]) {
+    if (wanted()) results.push({ ...await search({ ...route, tenant }), tenant });
+  }
+  const entries = results.flatMap((r) => r.entries).sort((a, b) => (b.key === route.key) - (a.key === route.key));
+  return { ...results.find((r) => r.more), entries, finished: results.flatMap((r) => r.finished) };
+}
+
 export async function readList(route, _before, wanted) {
   const found = await lists.get(route.view).read(route, wanted);
   if (found.next_page_token) previous.set(found.next_page_token, route.page ?? "");
@@ -101,7 +111,7 @@ export function listView(pool, { route, found, policies }, act) {
         h("button", { type: "button", class: "chip", "data-key": "refresh", onclick: act.reload }, "Refresh"))),
     !found ? h("p", { class: "none" }, "Loading…") : found.failure ? h("p", { class: "trouble", role: "alert" }, found.failure) : list.table(pool.pool, list.title, found, none, route),
     found?.more && h("p", { class: "note" }, "More jobs start with this text. Page through the ",
-      ["queued", "running", "dead"].map((view, i) => [["", ", ", " or "][i], h("a", { class: "link", href: inPool(view, { key: route.key, tenant: route.tenant }) }, view)]), " jobs."),
+      ["queued", "running", "dead"].map((view, i) => [["", ", ", " or "][i], h("a", { class: "link", href: inPool(view, { key: route.key, tenant: found.tenant }) }, view)]), " jobs."),
     pager(route.page, found?.next_page_token));
 }
 

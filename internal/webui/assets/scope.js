@@ -13,9 +13,10 @@ export async function readScope() {
   return { log_index, pools: pools.map((pool) => ({ pool })) };
 }
 
-// routeInScope replaces a view that the user may not read. With several tenants in scope, the API needs one to be named.
+// routeInScope replaces a view that the user may not read. With several tenants in scope, the API needs one to be named,
+// so a list starts with the first. A search asks for each in turn.
 export function routeInScope(route) {
   if (!mayView(route.view)) return { ...route, view: "tenants" };
   const tenants = tenantScope()?.tenants ?? [];
-  return tenants.length > 1 && route.view !== "tenants" && !route.tenant ? { ...route, tenant: tenants[0] } : route;
+  return tenants.length > 1 && !["tenants", "search"].includes(route.view) && !route.tenant ? { ...route, tenant: tenants[0] } : route;
 }
