@@ -206,7 +206,7 @@ func (s *State) configureFields(p *pool, cfg *PoolPolicy) {
 	s.configureLimits(p)
 	p.seen.SetDoneRetention(cfg.DoneRetention)
 	p.events.Configure(cfg.Events)
-	p.configureLanes(cfg)
+	p.configureLanes(cfg, s.t)
 	for _, l := range p.lanes {
 		l.draining = own != nil && policy.FindLane(own, l.name) == nil
 	}
@@ -224,13 +224,14 @@ func (s *State) configureRecords(p *pool, cfg *PoolPolicy) {
 	s.openUsageDay(p)
 }
 
-func (p *pool) configureLanes(cfg *PoolPolicy) {
+func (p *pool) configureLanes(cfg *PoolPolicy, now Instant) {
 	lanes, leaveSlots := make([]*lane, 0, len(cfg.Lanes)), make([]int64, len(cfg.Lanes))
 	p.yields = false
 	for rank, lc := range cfg.Lanes {
 		l := p.lane(lc.Name)
 		if l == nil {
 			l = newLane(p, lc.Name)
+			l.added = now
 		}
 		l.rank, leaveSlots[rank], l.cycleLimit, l.batch = rank, lc.LeaveSlots, lc.TenantCycleLimit, lc.Batch
 		l.place, l.accountThrottling, l.retry = rank, lc.AccountThrottling, new(cfg.RetryIn(&lc))

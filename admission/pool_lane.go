@@ -70,6 +70,8 @@ type lane struct {
 	reviews collection.Tree[review]
 	// retrying has the queued jobs that have failed or been throttled. Only reads use it.
 	retrying retryIndex
+	// added is when a policy added the lane, or at most when this state was restored. Only reads use it.
+	added Instant
 }
 
 func newLane(p *pool, name string) *lane {

@@ -2,6 +2,7 @@ package admission
 
 import (
 	"slices"
+	"time"
 
 	"github.com/admitd/admit/admission/internal/limit"
 )
@@ -14,6 +15,8 @@ type CategoryJobs struct {
 	// Category is one of worker_categories. If it is empty, these are the jobs of all categories but those in Except.
 	Category string
 	Except   []string
+	// LaneAge is how long the lane has existed. After a restore, it covers at least the time since then.
+	LaneAge time.Duration
 }
 
 // Covers reports whether these are the lane's jobs of that category.
@@ -54,6 +57,7 @@ func (s *State) RunnableByCategory(at Instant, pool string) (all []CategoryJobs)
 					s.simulateNextTurn(p, at).startFlows(&jobs.LaneJobs, own, refilled, steps)
 				}
 			}
+			jobs.LaneAge = max(at, s.t).Sub(l.added)
 			all = append(all, jobs)
 		}
 	}

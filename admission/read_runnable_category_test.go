@@ -42,6 +42,16 @@ func TestEachWorkerCategoryCanScaleFromZero(t *testing.T) {
 	}
 }
 
+func TestALaneAgesFromWhenItIsAdded(t *testing.T) {
+	s := tell(t, PoolPolicy{Lanes: []LanePolicy{{Name: "old"}}})
+	s.wait(time.Hour)
+	s.put(PoolPolicy{Lanes: []LanePolicy{{Name: "old"}, {Name: "new"}}})
+	s.wait(time.Minute)
+	lanes := s.RunnableByCategory(s.t, "p")
+	want(t, "the old lane", lanes[0].LaneAge, time.Hour+time.Minute)
+	want(t, "the new lane", lanes[1].LaneAge, time.Minute)
+}
+
 func TestHealthShowsWhoBorrowsNow(t *testing.T) {
 	policy := PoolPolicy{Defaults: TenantPolicy{PreferredActive: new(int64(2))}}
 	s := tell(t, policy)

@@ -23,7 +23,7 @@ def look(page: Page) -> None:
     page.goto(f"{url}#token={admin}")
     banner = page.locator(".summary").first
     expect(banner).to_contain_text("No worker has polled lane bulk for")
-    expect(banner).to_contain_text("and 3 jobs could start")
+    expect(banner).to_contain_text("although jobs are due")
     expect(banner).to_contain_text("Ordered jobs stop at 1 dead job")
     shoot(page, folder, "no-workers")
 

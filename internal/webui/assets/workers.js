@@ -58,7 +58,7 @@ export function stalled(pool, unpolled) {
   const stopping = pool.stopping ?? [];
   return (unpolled.length > 0 || stopped > 0 || stopping.length > 0) && h("p", { class: "summary refusing", role: "status", "data-key": "stalled" },
     stopping.map((permit) => stillRunning(pool, permit)),
-    unpolled.map((l) => [h("b", {}, `No worker has polled ${unpolledName(l)} for ${span(l.unpolled_for)}`), `, and ${plural(l.startable_jobs, "job")} could start. `]),
+    unpolled.map((l) => [h("b", {}, `No worker has polled ${unpolledName(l)} for ${span(l.unpolled_for)}`), ", although jobs are due. "]),
     unpolled.length > 0 && ["Start a worker, or see the ", link("workers", "last workers"), ". "],
     stopped > 0 && [h("b", {}, `Ordered jobs stop at ${plural(stopped, "dead job")}`), ". ", link("dead", "Redrive or purge"), stopped === 1 ? " it." : " them."]);
 }

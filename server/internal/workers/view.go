@@ -60,7 +60,7 @@ func (v View) unpolled(of *admission.CategoryJobs, busy map[string]int64) (jobs 
 		}
 	}
 	for tenant, n := range of.ByTenant {
-		if d := v.Watched - max(served[""], served[tenant]); d >= unpolledAfter {
+		if d := min(v.Watched-max(served[""], served[tenant]), of.LaneAge); d >= unpolledAfter {
 			jobs, idle = jobs+n, min(cmp.Or(idle, d), d)
 		}
 	}

@@ -55,7 +55,19 @@ func TestUnpolled(t *testing.T) {
 }
 
 func oneJob(lane, category string) *admission.CategoryJobs {
-	return &admission.CategoryJobs{LaneJobs: admission.LaneJobs{Lane: lane, ByTenant: map[string]int64{"acme": 1}}, Category: category}
+	return &admission.CategoryJobs{LaneJobs: admission.LaneJobs{Lane: lane, ByTenant: map[string]int64{"acme": 1}}, Category: category, LaneAge: 24 * time.Hour}
+}
+
+func TestALaneIsUnpolledOnlySinceItWasAdded(t *testing.T) {
+	f := newFixture()
+	f.pass(time.Hour)
+	for age, want := range map[time.Duration]time.Duration{5 * time.Second: 0, time.Minute: time.Minute, 2 * time.Hour: time.Hour} {
+		jobs := oneJob("new", "")
+		jobs.LaneAge = age
+		if _, got := f.View("p").Unpolled(jobs, func() map[string]int64 { return nil }); got != want {
+			t.Errorf("a lane added %v ago: unpolled for %v, want %v", age, got, want)
+		}
+	}
 }
 
 func TestAWorkerServesOnlyItsCategories(t *testing.T) {

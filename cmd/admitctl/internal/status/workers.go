@@ -81,7 +81,6 @@ func unpolledText(w io.Writer, pool string, lanes []*admitv1.UnpolledLane) {
 		} else if except := l.GetExceptCategories(); len(except) > 0 {
 			what += " (categories other than " + strings.Join(except, ", ") + ")"
 		}
-		fmt.Fprintf(w, "no worker has polled %s for %s, and %d jobs could start; start a worker for it\n",
-			what, cli.Rough(l.GetUnpolledFor()), l.GetStartableJobs())
+		fmt.Fprintf(w, "no worker has polled %s for %s, although jobs are due; start a worker for it\n", what, cli.Rough(l.GetUnpolledFor()))
 	}
 }
