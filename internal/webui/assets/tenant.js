@@ -119,7 +119,7 @@ const progress = ({ groups, next_page_token: more }) => h("section", { "data-key
 function otherPausedGroups({ paused_groups: groups, more_paused_groups: more }, shown) {
   const rows = groups.filter(({ group }) => !shown.some(({ name }) => name === group)).map(({ tenant, group, queued }) =>
     ({ key: group, cells: [text(group), count(queued)], buttons: [pauseButton(open.pool, { group: { tenant, group } }, true)] }));
-  return (rows.length > 0 || more) && h("section", { "data-key": "groups", class: "why" }, h("h3", {}, "Paused groups"),
+  return (rows.length > 0 || more) && h("section", { "data-key": "groups", class: "why" }, h("h3", {}, shown.length > 0 ? "Other paused groups" : "Paused groups"),
     withButtons("Paused groups", [{ name: "group" }, { name: "queued jobs", class: "n" }], rows),
     more && h("p", { class: "note" }, `And ${count(more)} more. To see all, use admitctl group list.`));
 }
