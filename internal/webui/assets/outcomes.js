@@ -74,7 +74,9 @@ export function headline(traffic, e, when, { pool, paused, oldestPermit }) {
   const failed = countOf(e, failures), share = (n) => `${count(n)} of ${count(e.attempts)} ${noun(e.attempts, "attempt")} (${percent(n / e.attempts)})`;
   const samples = traffic?.samples ?? [], total = (field) => (pool.lanes ?? []).reduce((n, l) => n + number(l[field]), 0);
   const failing = failedLanes(pool), retrying = total("retrying"), throttledJobs = retrying - total("failed");
-  const stuck = (retrying + total("depth") > 0 || pool.held?.length > 0) && withoutSuccess(samples, oldestPermit);
+  // A long run is no news, unless other work waits or earlier attempts failed.
+  const suspect = retrying + total("depth") > 0 || pool.held?.length > 0 || samples.some((s) => countOf(s.outcomes, failures) > 0);
+  const stuck = suspect && withoutSuccess(samples, oldestPermit);
   if (!e.throttled && !failed && !retrying && !stuck) return null;
   const outage = refusingFor(samples, paused);
   const over = !paused && !retrying && succeeding(samples);

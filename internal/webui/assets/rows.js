@@ -16,7 +16,7 @@ export const time = (timestamp) => h("time", { datetime: timestamp, title: times
 export const text = (value) => value ? h("bdi", {}, value) : "–";
 export const outcome = (attempt) => short(attempt.outcome, "OUTCOME_");
 
-// failureCode shows the code of one of a job's attempts. It links to a list only if that list has this job.
+// failureCode shows the code of one of a job's attempts. Lists filter by the last code, so only that one is a link.
 export function failureCode({ failure_code: code }, entry) {
   const state = stateOf(entry), retrying = state === "QUEUED" && number(entry.attempts) > 0;
   if (!code || code !== last(entry).failure_code || !(retrying || state === "DEAD")) return text(code);
