@@ -24,6 +24,13 @@ with sync_playwright() as playwright:
     expect(banner).to_contain_text("No worker has polled category email in lane default for")
     expect(banner).to_contain_text("No worker has polled lane default (categories other than email, export) for")
     expect(banner).not_to_contain_text("category export")
+    rows = page.get_by_role("table", name="Held tenants").locator("tbody tr")
+    expect(rows.filter(has_text="email")).to_contain_text("needs a worker")
+    expect(rows.filter(has_text="export")).not_to_contain_text("needs a worker")
+    for key, status in (("email/1", "No worker polls for it"), ("report/1", "No worker polls for it"), ("export/2", "POOL_CAP: ")):
+        page.goto(f"{url}#jobs/job?tenant=acme&key={key}")
+        expect(page.get_by_role("heading", name=key)).to_be_visible()
+        expect(page.locator(".status")).to_contain_text(status)
     page.get_by_role("link", name="last workers").click()
     expect(page.locator(".list tbody tr")).to_contain_text(["py-1allexportall1"])
     chrome.close()

@@ -10,6 +10,7 @@ import { ahead, limitTable, owed } from "./limits.js";
 import { cancelButton, pauseButton, revokeWorkerButton, runNowButton } from "./actions.js";
 import { delayFacts, finishedFacts, logsLink, notRecorded, outcomeTag, readFinished } from "./finished.js";
 import { failureCode, jobButtons, jobLink, jobTable, outcome, stateOf, stateTag, text, time } from "./rows.js";
+import { lacksWorker } from "./workers.js";
 
 // readJob fetches a job. It reuses the dead runs of `before`, the previous result, because listing them scans the tenant's jobs.
 export async function readJob({ pool, tenant, key }, before) {
@@ -28,13 +29,13 @@ export async function readJob({ pool, tenant, key }, before) {
   return { why, finished, deadRuns: deadRuns ?? [] };
 }
 
-export function jobView({ pool }, { route, found }) {
+export function jobView({ pool }, { route, found, unpolled }) {
   const title = h("bdi", {}, route.key), why = found?.why, entry = why?.entry.entry;
   if (!found) return part("job", title, "", h("p", { class: "none" }, "Loading…"));
   if (found.failure) return part("job", title, "", h("p", { class: "trouble", role: "alert" }, found.failure));
   const { jobs: [ended] = [], url, recorded } = found.finished;
   return [
-    entry ? part("job", [title, stateTag(entry)], logsLink(url), h("p", { class: "status" }, status(why, entry)), throttled(entry), facts(entry, ended), buttons(pool, why, entry))
+    entry ? part("job", [title, stateTag(entry)], logsLink(url), h("p", { class: "status" }, status(why, entry, unpolled.get(pool))), throttled(entry), facts(entry, ended), buttons(pool, why, entry))
       : ended ? part("job", [title, outcomeTag(ended)], logsLink(url), finishedFacts(ended))
       : part("job", title, logsLink(url), h("p", { class: "status" }, "Tenant ", text(route.tenant), " has no job with this key",
         recorded ? ", and none has finished recently. " : [". A job is removed when it finishes or is cancelled. ", notRecorded(), " "],
@@ -46,7 +47,7 @@ export function jobView({ pool }, { route, found }) {
   ];
 }
 
-function status(why, entry) {
+function status(why, entry, unpolled) {
   const { due_in, waits_for } = why.entry, last = entry.history?.at(-1);
   if (stateOf(entry) === "DEAD") return ["Dead since ", time(entry.died_at), `: ${outcome(last)}`, last.failure_code && [" with ", text(last.failure_code)], ". It does not run again unless it is redriven.",
     entry.stops_order && ` It stops the ordered jobs behind it (${count(entry.successors)}) until it is redriven, or purged with admitctl dead purge.`];
@@ -62,6 +63,8 @@ function status(why, entry) {
   if (waits_for) return [paused, due, "It is ordered behind ", plural(why.entry.ahead, "job"), " with the same lock key. The first is ", jobLink(entry.tenant, waits_for), "."];
   if (why.shed?.blocking?.some((l) => l.name === "same_key")) return [paused, due, "It waits, because another run of this key has not ended."];
   if (due) return [paused, due];
+  if (lacksWorker(unpolled, entry)) return [paused, h("b", {}, "No worker polls for it"), ", so it cannot start whatever the limits allow. ",
+    why.shed && !paused && `With one, it would wait for ${reason(why.shed.reason)}.`];
   // With jobs ahead, omit when the limit clears: it serves those jobs first, so that is not when this job starts.
   const behind = number(why.entry.ahead) > 0;
   return [group, why.shed ? [h("b", {}, reason(why.shed.reason)), `: ${because(why.shed.reason)} `, !behind && `${clears(why)} `] : "Due, and no limit holds it back: it waits for a worker to ask. ",

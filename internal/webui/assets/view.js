@@ -14,7 +14,7 @@ import { usageView } from "./usage.js";
 import { tenantScope } from "./api.js";
 import { mayView } from "./scope.js";
 import { permitTable } from "./rows.js";
-import { stalled, usesJobs } from "./workers.js";
+import { lacksWorker, stalled, usesJobs } from "./workers.js";
 
 // view renders the whole UI: a card for each pool, and the details of the selected pool.
 export function view(seen, act) {
@@ -104,7 +104,8 @@ function held(pool, seen) {
       rows.slice(0, 100).map((r) => ({
         key: [r.tenant, r.lane, r.category].filter(Boolean).join(" "),
         cells: [tenantLink(r.tenant, r.lane), [r.lane, r.category && h("small", {}, " " + r.category)], h("span", { title: because(causeOf(r)) }, reason(causeOf(r)), r.paused_group && h("small", {}, " group ", h("bdi", {}, r.paused_group), " is paused")),
-          blocking(r.why).map((l) => l.name).join(", ") || "–", count(r.due), count(r.waiting), seconds(r.oldest_age) ? span(r.oldest_age) : "–", freedBy(r)],
+          blocking(r.why).map((l) => l.name).join(", ") || "–", count(r.due), count(r.waiting), seconds(r.oldest_age) ? span(r.oldest_age) : "–",
+          number(r.due) > 0 && lacksWorker(seen.unpolled.get(pool.pool), r) ? "needs a worker" : freedBy(r)],
       })), none));
 }
 

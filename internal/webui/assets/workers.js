@@ -53,6 +53,10 @@ function unpolledName({ lane, category, except_categories: except }) {
   return `lane ${lane}` + (except?.length > 0 ? ` (categories other than ${except.join(", ")})` : "");
 }
 
+// lacksWorker reports whether the jobs of a lane and category are among the unpolled ones.
+export const lacksWorker = (unpolled, { lane, category = "" }) => Boolean(unpolled?.some((l) =>
+  l.lane === lane && (l.category ? l.category === category : !l.except_categories?.includes(category))));
+
 export function stalled(pool, unpolled) {
   const stopped = number(pool.stopping_dead), link = (view, words) => h("a", { class: "link", href: inPool(view) }, words);
   const stopping = pool.stopping ?? [];

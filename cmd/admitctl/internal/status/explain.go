@@ -59,18 +59,20 @@ preferred_active permits, and then goes behind the tenants that do not.`,
 		if err != nil {
 			return err
 		}
+		var unpolled []*admitv1.UnpolledLane
 		if a.Output == cli.OutputText {
 			if resp.GetExplanation().GetPermit() == nil {
 				category := cmp.Or(resp.GetExplanation().GetEntry().GetEntry().GetCategory(), req.GetCategory())
-				unpolledText(cli.TextWriter(a.Stdout), req.GetPool(), slices.DeleteFunc(unpolledLanes(ctx, c, req.GetPool()), func(l *admitv1.UnpolledLane) bool {
+				unpolled = slices.DeleteFunc(unpolledLanes(ctx, c, req.GetPool()), func(l *admitv1.UnpolledLane) bool {
 					return req.GetKey()+req.GetCategory() != "" && !covers(l, resp.GetExplanation().GetLane(), category)
-				}))
+				})
+				unpolledText(cli.TextWriter(a.Stdout), req.GetPool(), unpolled)
 			}
 			defer a.lastRunText(ctx, c, req, resp.GetExplanation().GetEntry().GetEntry())
 			defer a.reservationsText(ctx, c, resp.GetExplanation())
 		}
 		if req.GetPermit() != "" || req.GetKey() != "" || a.Output != cli.OutputText {
-			return a.Print(resp.GetExplanation(), func(w io.Writer) { explanationText(w, resp.GetExplanation()) })
+			return a.Print(resp.GetExplanation(), func(w io.Writer) { explanationText(w, resp.GetExplanation(), len(unpolled) > 0) })
 		}
 		found, err := c.Status().GetTenant(ctx, &admitv1.GetTenantRequest{Pool: req.GetPool(), Tenant: req.GetTenant()})
 		if err != nil {
@@ -81,7 +83,7 @@ preferred_active permits, and then goes behind the tenants that do not.`,
 			if found.GetTenant().GetUnknown() {
 				fmt.Fprintln(w, tenant.UnknownTenant(req.GetTenant()))
 			}
-			explanationText(w, resp.GetExplanation())
+			explanationText(w, resp.GetExplanation(), false)
 			return nil
 		}
 		held, err := allShed(ctx, c, &admitv1.GetSheddingRequest{Pool: req.GetPool(), Tenant: req.GetTenant()})
@@ -89,7 +91,7 @@ preferred_active permits, and then goes behind the tenants that do not.`,
 			return err
 		}
 		tenantStanding(w, found.GetTenant(), held)
-		explanationText(w, resp.GetExplanation())
+		explanationText(w, resp.GetExplanation(), false)
 		return nil
 	})
 	return cmd
@@ -107,7 +109,8 @@ func tenantStanding(w io.Writer, t *admitv1.TenantStatus, held *admitv1.Shedding
 	fmt.Fprintln(w, "\nnext request:")
 }
 
-func explanationText(w io.Writer, e *admitv1.Explanation) {
+// explanationText prints an explanation. noWorker means that it is of a job that no worker polls for.
+func explanationText(w io.Writer, e *admitv1.Explanation, noWorker bool) {
 	if p := e.GetPermit(); p != nil {
 		permitText(w, p)
 	}
@@ -115,7 +118,7 @@ func explanationText(w io.Writer, e *admitv1.Explanation) {
 		standingText(w, s)
 		waitsForText(w, s, e.GetShed())
 	}
-	heldText(w, e)
+	heldText(w, e, noWorker)
 	stoppingText(w, e.GetPool(), e.GetStopping())
 	if group := holdingGroup(e); group != "" {
 		fmt.Fprintf(w, "paused group %s holds its entries; to resume it: admitctl group resume %s %s %[1]s\n", group, e.GetPool(), e.GetTenant())

@@ -10,9 +10,14 @@ import (
 )
 
 // heldText prints whether the explained work is held back, and what will unblock it.
-func heldText(w io.Writer, e *admitv1.Explanation) {
+func heldText(w io.Writer, e *admitv1.Explanation, noWorker bool) {
 	shed, job := e.GetShed(), e.GetEntry()
 	switch {
+	case noWorker && job.GetEntry().GetState() == admitv1.EntryState_ENTRY_STATE_QUEUED && job.GetDueIn() == nil:
+		fmt.Fprintf(w, "held: by the lack of a worker in lane %s\n", e.GetLane())
+		if shed != nil {
+			fmt.Fprintln(w, "with one, it would wait for", cli.APIName(shed.GetReason(), "REASON_"))
+		}
 	case shed != nil:
 		fmt.Fprintf(w, "held: %s in lane %s\n", cli.APIName(shed.GetReason(), "REASON_"), e.GetLane())
 		fmt.Fprintln(w, "freed by:", freedBy(shed, e.GetLimits())+freedBySuffix(e))

@@ -28,9 +28,23 @@ func TestExplainOtherTenants(t *testing.T) {
 		},
 	} {
 		var out strings.Builder
-		explanationText(&out, e)
+		explanationText(&out, e, false)
 		if !strings.HasSuffix(out.String(), want) {
 			t.Errorf("got %q, want it to end with %q", out.String(), want)
+		}
+	}
+}
+
+func TestAJobWithoutAWorkerIsNotFreedByARelease(t *testing.T) {
+	e := &admitv1.Explanation{
+		Lane: "bulk", Shed: &admitv1.Shed{Reason: admitv1.Reason_REASON_TENANT_CAP},
+		Entry: &admitv1.EntryStanding{Entry: &admitv1.Entry{State: admitv1.EntryState_ENTRY_STATE_QUEUED}},
+	}
+	for noWorker, want := range map[bool]string{true: "held: by the lack of a worker in lane bulk\nwith one, it would wait for TENANT_CAP\n", false: "held: TENANT_CAP"} {
+		var out strings.Builder
+		heldText(&out, e, noWorker)
+		if !strings.HasPrefix(out.String(), want) {
+			t.Errorf("got %q, want %q", &out, want)
 		}
 	}
 }
