@@ -47,7 +47,7 @@ func TestReadsOverHTTP(t *testing.T) {
 			strings.Contains(method, "DueWorkService") || strings.Contains(method, "UsageService") {
 			body = `{"pool": "email"}`
 		}
-		if strings.HasSuffix(method, "GetTenant") || strings.HasSuffix(method, "Explain") {
+		if strings.HasSuffix(method, "GetTenant") || strings.HasSuffix(method, "Explain") || strings.HasSuffix(method, "ListGroups") {
 			body = `{"pool": "email", "tenant": "acme"}`
 		}
 		if strings.HasSuffix(method, "GetEntry") {
