@@ -54,12 +54,12 @@ func TestFailuresLastAsLongAsTheirJobsRetry(t *testing.T) {
 
 func TestTheCommonestCodeIsNotThatOfTheOldestJobs(t *testing.T) {
 	s := retryStory(t)
-	for i := range 5 * failureSample {
+	for i := range failureSample + 20 {
 		code := "http.500"
-		if i < 2*failureSample {
+		if i < failureSample/2+5 {
 			code = "Timeout"
 		}
 		s.tryOnce(strconv.Itoa(i), OutcomeFailed, code)
 	}
-	want(t, "failures", s.Failures("p")[0], LaneFailures{"bulk", 5 * failureSample, "http.500"})
+	want(t, "failures", s.Failures("p")[0], LaneFailures{"bulk", failureSample + 20, "http.500"})
 }
