@@ -27,7 +27,8 @@ const pausedByHand = (limit) => ["PAUSED", "PROVIDER_PAUSED"].includes(limit.rea
 const rates = ["TENANT_RATE", "POOL_RATE", "KEY_RATE", "FAIR_SHARE"];
 
 // freedBy says in a few words when a held tenant can continue.
-export function freedBy({ why, ...held }) {
+export function freedBy({ why, ...held }, lacksWorker) {
+  if (lacksWorker && !["WORKER_WAIT", "PAUSED", "PROVIDER_PAUSED"].includes(reason(held.reason))) return "needs a worker";
   const least = held.retry_after ?? why?.shed.retry_after; // other tenants may be ahead
   if (least !== undefined) return "≥ " + span(least);
   if (blocking(why).some(pausedByHand)) return "when resumed";

@@ -63,8 +63,7 @@ function status(why, entry, unpolled) {
   if (waits_for) return [paused, due, "It is ordered behind ", plural(why.entry.ahead, "job"), " with the same lock key. The first is ", jobLink(entry.tenant, waits_for), "."];
   if (why.shed?.blocking?.some((l) => l.name === "same_key")) return [paused, due, "It waits, because another run of this key has not ended."];
   if (due) return [paused, due];
-  if (lacksWorker(unpolled, entry)) return [paused, h("b", {}, "No worker polls for it"), ", so it cannot start whatever the limits allow. ",
-    why.shed && !paused && `With one, it would wait for ${reason(why.shed.reason)}.`];
+  if (why.shed && !paused && lacksWorker(unpolled, entry)) return [h("b", {}, "No worker polls for it"), `. With one, it would wait for ${reason(why.shed.reason)}.`];
   // With jobs ahead, omit when the limit clears: it serves those jobs first, so that is not when this job starts.
   const behind = number(why.entry.ahead) > 0;
   return [group, why.shed ? [h("b", {}, reason(why.shed.reason)), `: ${because(why.shed.reason)} `, !behind && `${clears(why)} `] : "Due, and no limit holds it back: it waits for a worker to ask. ",

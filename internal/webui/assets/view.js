@@ -105,7 +105,7 @@ function held(pool, seen) {
         key: [r.tenant, r.lane, r.category].filter(Boolean).join(" "),
         cells: [tenantLink(r.tenant, r.lane), [r.lane, r.category && h("small", {}, " " + r.category)], h("span", { title: because(causeOf(r)) }, reason(causeOf(r)), r.paused_group && h("small", {}, " group ", h("bdi", {}, r.paused_group), " is paused")),
           blocking(r.why).map((l) => l.name).join(", ") || "–", count(r.due), count(r.waiting), seconds(r.oldest_age) ? span(r.oldest_age) : "–",
-          number(r.due) > 0 && lacksWorker(seen.unpolled.get(pool.pool), r) ? "needs a worker" : freedBy(r)],
+          freedBy(r, number(r.due) > 0 && lacksWorker(seen.unpolled.get(pool.pool), r))],
       })), none));
 }
 
