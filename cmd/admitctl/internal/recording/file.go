@@ -35,10 +35,9 @@ type fileReader struct {
 	// line and row are the current ones.
 	line int
 	row  row
-	// times is how many messages the current line stands for. With repeatsLast, they are those of the line before.
-	times       int
-	repeatsLast bool
-	previous    lastRequest
+	// repeats is that of the current line.
+	repeats  repeats
+	previous lastRequest
 
 	scanned, requests int
 	// first and last are the Unix nanoseconds of the earliest and the latest request.

@@ -36,8 +36,9 @@ func (r *fileReader) readLines(ctx context.Context, text io.Reader, title int) e
 		if err := r.checkpoint(ctx); err != nil {
 			return err
 		}
-		r.times, r.repeatsLast = 1, false
-		line, shared := r.withoutPrefixes(&r.outer, lines.Text())
+		whole := lines.Text()
+		r.repeats = repeats{}
+		line, shared := r.withoutPrefixes(&r.outer, whole)
 		if line == "" {
 			if err := r.repeatLast(); err != nil {
 				return err
@@ -48,14 +49,16 @@ func (r *fileReader) readLines(ctx context.Context, text io.Reader, title int) e
 		known := len(r.table.seen)
 		line, err := r.splitLine(line)
 		mixed, mayBeOther := r.format.isRequest != nil, shared || r.line <= title
-		r.previous.current = r.previous.current && errors.Is(err, errDirective)
+		if !errors.Is(err, errDirective) {
+			r.previous.current, r.previous.text = false, whole
+		}
 		switch {
 		case errors.Is(err, errDirective):
 			err = r.repeatLast()
 		case err == nil && (!mixed || r.format.isRequest(r.table)):
 			err = r.addRow()
-			if err == nil && r.previous.current && r.times > 1 {
-				err = r.repeat(r.times - 1)
+			if err == nil && r.previous.current && r.repeats.times > 1 {
+				err = r.repeat(r.repeats.times - 1)
 			}
 		case err == nil, errors.Is(err, errOtherLine) && (mixed || (mayBeOther && !requestPart.MatchString(line)) || serverMessage.MatchString(line)):
 			r.table.forgetAfter(known)
@@ -93,9 +96,9 @@ func (r *fileReader) withoutPrefixes(p *prefixes, whole string) (_ string, share
 		}
 	}
 	line, shared := p.remove(whole)
-	message, times := cutRepeats(line)
+	message, repeated := cutRepeats(line)
 	if message != line {
-		r.times, r.repeatsLast = times, message == ""
+		r.repeats = repeated
 	}
 	switch {
 	case r.pattern == nil:

@@ -12,27 +12,34 @@ var (
 	// repeatsOwn is rsyslog's line, which quotes the message.
 	repeatsOwn = regexp.MustCompile(`^message repeated (\d{1,9}) times: \[ ?(.*)\]$`)
 	// repeatsLast is the line of sysklogd, the BSDs and macOS, which may follow a host's name, or of syslog-ng.
-	repeatsLast = regexp.MustCompile(`^(?:\S+ )?(?:last message repeated|Last message '.*' repeated) (\d{1,9}) times?(?: ---|, suppressed by syslog-ng on \S+)?$`)
+	repeatsLast = regexp.MustCompile(`^(?:--- |(\S+) (?:--- )?)?(?:last message repeated|Last message '.*' repeated) (\d{1,9}) times?(?: ---|, suppressed by syslog-ng on \S+)?$`)
 	// dropsLines matches the reports of rsyslog, journald, Heroku, nginx, HAProxy and admit's proxy.
 	dropsLines = regexp.MustCompile(`due to rate-limiting|Suppressed \d+ messages|missed \d+ messages|\d+ (messages|events?) dropped` +
 		`|while logging (to syslog|request)|failed in logger #|dropped log lines`)
 )
 
-// cutRepeats returns the message that a line without prefixes stands for, and how often. The message is "" if it is
-// that of the line before.
-func cutRepeats(line string) (message string, times int) {
+// repeats is what a line says of how often its message was logged.
+type repeats struct {
+	times int
+	// ofLast means that the message is the previous one of host, which is "" if the line names none.
+	ofLast bool
+	host   string
+}
+
+// cutRepeats returns the message that a line without prefixes stands for, or "" if it has none of its own.
+func cutRepeats(line string) (message string, _ repeats) {
 	if !strings.Contains(line, " repeated ") {
-		return line, 1
+		return line, repeats{}
 	}
 	if m := repeatsOwn.FindStringSubmatch(line); m != nil {
-		times, _ = strconv.Atoi(m[1])
-		return trim(m[2]), times
+		times, _ := strconv.Atoi(m[1])
+		return trim(m[2]), repeats{times: times}
 	}
 	if m := repeatsLast.FindStringSubmatch(line); m != nil {
-		times, _ = strconv.Atoi(m[1])
-		return "", times
+		times, _ := strconv.Atoi(m[2])
+		return "", repeats{times, true, m[1]}
 	}
-	return line, 1
+	return line, repeats{}
 }
 
 // lastRequest is what repeat needs besides fileReader.row.
@@ -41,6 +48,8 @@ type lastRequest struct {
 	from Source
 	// current is false once another line has followed.
 	current bool
+	// text is the last whole line that had a message, which need not be a request.
+	text string
 }
 
 // repeat adds copies of the request that was added last.
@@ -57,12 +66,12 @@ func (r *fileReader) repeat(copies int) error {
 
 // repeatLast handles a line that has no message of its own.
 func (r *fileReader) repeatLast() error {
-	switch {
-	case !r.repeatsLast:
+	switch host := r.repeats.host; {
+	case !r.repeats.ofLast:
+	case r.previous.text == "" || (host != "" && !strings.Contains(r.previous.text, " "+host+" ")):
+		r.doubt("left out, repeats that do not follow their message, which may be a request; give each host a file of its own")
 	case r.previous.current:
-		return r.repeat(r.times)
-	case r.line == 1:
-		r.doubt("requests may be missing, since the file starts with repeats of a line that it lacks")
+		return r.repeat(r.repeats.times)
 	}
 	return nil
 }

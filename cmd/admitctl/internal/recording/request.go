@@ -69,7 +69,7 @@ func (r *fileReader) addRow() error {
 	}
 	r.first, r.last = min(r.first, at), max(r.last, at)
 	r.requests++
-	r.previous = lastRequest{at, from, true}
+	r.previous.at, r.previous.from, r.previous.current = at, from, true
 	return r.out.add(moment{at, r.name, r.line}, from, &r.row)
 }
 
