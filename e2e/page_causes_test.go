@@ -24,7 +24,9 @@ pools:
   retry: {base: 1h, max: 1h}
 - name: hung
   permit_ttl: 10m
-  max_active: 1
+  lanes: [{name: urgent}, {name: bulk}]
+  categories: {code: urgent}
+  tenants: {defaults: {max_active: 1}}
 - name: unserved
 - name: jobs
   retry: {base: 1h, max: 1h}

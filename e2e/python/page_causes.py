@@ -188,6 +188,21 @@ def says_that_nothing_succeeds(page: Page) -> None:
     expect(page.locator(".outcomes")).to_contain_text("Work is running, but nothing has succeeded for")
 
 
+def says_that_one_lane_hangs(page: Page) -> None:
+    for _ in range(200):
+        call("hung", "shop")
+    done = threading.Event()
+
+    def send_codes() -> None:
+        while not done.wait(1):
+            call("hung", "shop", "code")
+
+    threading.Thread(target=send_codes, daemon=True).start()
+    page.goto(url + "#hung")
+    expect(page.locator(".outcomes")).to_contain_text("All work in lane bulk has been running for")
+    done.set()
+
+
 def keeps_the_banner_away_when_idle(page: Page) -> None:
     page.route("**/TopShed", a_minute_later)
     page.goto(url + "#recovered")
@@ -218,6 +233,7 @@ with sync_playwright() as playwright:
         links_a_failure_code_to_its_retrying_jobs,
         shows_faults_on_the_cards_of_other_pools,
         says_that_nothing_succeeds,
+        says_that_one_lane_hangs,
     ):
         page = new_page(chrome, viewport={"width": 1280, "height": 800})
         page.goto(url + "#token=" + admin)

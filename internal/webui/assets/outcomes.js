@@ -10,6 +10,7 @@ export const failures = ["failed", "dead", "expired", "revoked"];
 
 const alarming = 0.3; // as in the alert AdmitProviderRefusing
 const recentSamples = 3; // 15 s
+const shortestHang = 15; // seconds
 const mostLanes = 3; // how many lanes' failures the headline names
 
 export const countOf = (outcomes, names) => names.reduce((n, name) => n + number(outcomes?.[name]), 0);
@@ -56,6 +57,16 @@ function withoutSuccess(samples, oldestPermit) {
   return since.length >= recentSamples && time >= sum(since.slice(-recentSamples)) ? time : 0;
 }
 
+// stuckLanes returns the lanes in which every permit is much older than their recent successes suggest, with the youngest one's age.
+// Other lanes' successes hide those from withoutSuccess. It needs all of a lane's permits to be among the oldest.
+function stuckLanes(pool, traffic, oldest) {
+  return (pool.lanes ?? []).flatMap(({ lane, active }) => {
+    const ages = oldest.filter((p) => p.lane === lane).map((p) => seconds(p.held_for)), age = Math.min(...ages);
+    const perSecond = number(traffic?.outcomes?.find((l) => l.lane === lane)?.last_15_minutes?.done) / 900;
+    return ages.length > 0 && ages.length >= number(active) && age >= shortestHang && age * perSecond > 3 * ages.length ? [{ lane, age }] : [];
+  });
+}
+
 // failedLanes returns the lanes whose jobs wait for a retry after a failure, the one with the most first.
 export const failedLanes = (pool) => (pool.lanes ?? []).filter((l) => number(l.failed) > 0).sort((a, b) => b.failed - a.failed);
 
@@ -70,14 +81,14 @@ const failedLine = (l) => h("strong", {}, `${plural(l.failed, "job")} in lane ${
 // headline reports 429s, failures and calls that do not end, or nothing if there are none. `when` names the period of `e`.
 // What it says of jobs comes from the pool's state, so it lasts through a backoff that is longer than the period.
 // It raises no alarm once nothing is paused or retrying, and work succeeds again.
-export function headline(traffic, e, when, { pool, paused, oldestPermit }) {
+export function headline(traffic, e, when, { pool, paused, oldestPermits }) {
   const failed = countOf(e, failures), share = (n) => `${count(n)} of ${count(e.attempts)} ${noun(e.attempts, "attempt")} (${percent(n / e.attempts)})`;
   const samples = traffic?.samples ?? [], total = (field) => (pool.lanes ?? []).reduce((n, l) => n + number(l[field]), 0);
   const failing = failedLanes(pool), retrying = total("retrying"), throttledJobs = retrying - total("failed");
   // A long run is no news, unless other work waits or earlier attempts failed.
   const suspect = retrying + total("depth") > 0 || pool.held?.length > 0 || samples.some((s) => countOf(s.outcomes, failures) > 0);
-  const stuck = suspect && withoutSuccess(samples, oldestPermit);
-  if (!e.throttled && !failed && !retrying && !stuck) return null;
+  const stuck = suspect && withoutSuccess(samples, oldestPermits[0]), hung = suspect && !stuck ? stuckLanes(pool, traffic, oldestPermits) : [];
+  if (!e.throttled && !failed && !retrying && !stuck && hung.length === 0) return null;
   const outage = refusingFor(samples, paused);
   const over = !paused && !retrying && succeeding(samples);
   const alarmed = e.throttled + failed > 0 && e.throttled + failed >= alarming * e.attempts;
@@ -86,6 +97,7 @@ export function headline(traffic, e, when, { pool, paused, oldestPermit }) {
     outage > 0 && h("strong", {}, `The provider is refusing: nothing has succeeded for ${span(outage)}. `),
     !outage && e.refusedLanes.length > 0 && h("strong", {}, `The provider is refusing ${noun(e.refusedLanes.length, "lane")} ${e.refusedLanes.join(", ")}: nothing there has succeeded. `),
     stuck > 0 && h("strong", {}, `Work is running, but nothing has succeeded for ${span(stuck)}. If it should be quicker, the provider or the handler hangs. `, link("permits", {}, "See what runs"), " "),
+    hung.map((l) => h("strong", {}, `All work in lane ${l.lane} has been running for ${span(l.age)}. If it should be quicker, the provider or the handler hangs. `, link("permits", {}, "See what runs"), " ")),
     failing.slice(0, mostLanes).map(failedLine),
     e.throttled > 0 && [h("b", {}, `The provider returned 429 for ${share(e.throttled)}`), ` ${when}, in ${noun(e.throttledLanes.length, "lane")} ${e.throttledLanes.join(", ")}. `],
     !e.throttled && throttledJobs > 0 && [link("queued", { retrying: "yes" }, plural(throttledJobs, "job")), " will be retried after a 429. "],

@@ -45,9 +45,9 @@ export function refusedTag(traffic) {
 }
 
 // outcomesHeadline uses the long period if a pause has kept every permit from ending in the chosen one.
-export function outcomesHeadline(traffic, chosen, pool, oldestPermit) {
+export function outcomesHeadline(traffic, chosen, pool, oldestPermits) {
   const paused = pool.buckets?.some((b) => b.paused_for), period = paused && ended(traffic, chosen).all === 0 ? periods.long : chosen;
-  return headline(traffic, ended(traffic, period), during(counts(traffic, period), period), { pool, paused, oldestPermit });
+  return headline(traffic, ended(traffic, period), during(counts(traffic, period), period), { pool, paused, oldestPermits });
 }
 
 export function trafficPart(traffic, period) {

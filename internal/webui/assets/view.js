@@ -56,7 +56,7 @@ function findJob(event) {
 function overview(pool, seen, act) {
   const usage = compare(pool, seen);
   return [
-    outcomesHeadline(usage.traffic, seen.period, pool, seen.permits?.permits?.find((p) => !p.share)),
+    outcomesHeadline(usage.traffic, seen.period, pool, seen.permits?.permits?.filter((p) => !p.share) ?? []),
     summary(usage, waits(pool, seen)),
     h("div", { class: "grid", "data-key": "pool " + pool.pool },
       held(pool, seen),
