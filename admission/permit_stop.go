@@ -158,6 +158,9 @@ func (s *State) endAttempt(ref permitRef, op *Release, keyOverloaded bool) {
 	if postponed { // only its buckets treat it differently from a snooze
 		ended.Outcome = OutcomeSnoozed
 	}
+	if ref.cancelled() && ended.Outcome == OutcomeDone {
+		s.recordDoneAnyway(ref)
+	}
 	switch {
 	case ref.cancelled() && ended.Outcome == OutcomeDone && !op.namesNextRun():
 		s.finishCancelled(ref)

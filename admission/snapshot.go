@@ -318,7 +318,7 @@ func (im *Image) Digest() uint64 {
 			fmt.Fprintln(h, strings.Replace(fmt.Sprintf("%T %+v", row, row), " LimitChange:<nil>}", "}", 1))
 		case FinishedRow:
 			text := strings.Replace(fmt.Sprintf("%T %+v", row, row), " Throttles:0 ", " ", 1)
-			fmt.Fprintln(h, strings.Replace(text, " Lane:}}", "}}", 1))
+			fmt.Fprintln(h, strings.Replace(text, " Lane: EarlierCode:}}", "}}", 1))
 		case KeyRow:
 			fmt.Fprintf(h, "%T %v\n", row, limit.KeyRow(row))
 		case RequestRow, ReceiptRow: // without the fields of level 3, unless they are set

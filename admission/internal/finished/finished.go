@@ -46,6 +46,9 @@ type Job struct {
 	Seq uint64
 	// Lane is where the job ended. It is empty below feature level 10.
 	Lane string
+	// EarlierCode is that of the attempt before the engine gave up on a queued job, as for its deadline. It is empty
+	// below feature level 10.
+	EarlierCode string
 }
 
 // Waited returns the time from when the job was first due until its last attempt began, or until it ended in the queue.
@@ -142,10 +145,10 @@ func (l *Log) remove(r *record) {
 }
 
 // recordBytes estimates a record with its indexes, for the engine's memory account.
-const recordBytes = 288
+const recordBytes = 304
 
 func (j *Job) bytes() int64 {
-	return recordBytes + occupancy.TextBytes(j.Tenant, j.Key, j.Category, j.WorkerID, j.FailureCode)
+	return recordBytes + occupancy.TextBytes(j.Tenant, j.Key, j.Category, j.WorkerID, j.FailureCode, j.EarlierCode)
 }
 
 // Bytes returns the size of an owner's records. It also works on a disabled log.

@@ -23,7 +23,7 @@ export function finishedTable(caption, jobs, none) {
   const names = ["key", "tenant", "outcome", "finished", "waited", "ran for", "attempts", "429s", "worker", ...(jobs[0]?.url ? ["link"] : [])];
   return table(caption, names.map((name) => ({ name })), jobs.map((j) => ({
     key: `${j.tenant} ${j.key}`,
-    cells: [jobLink(j.tenant, j.key), tenantLink(j.tenant), [outcomeTag(j), j.last_failure_code && h("small", {}, j.failure_code ? " " : " after ", text(j.last_failure_code))],
+    cells: [jobLink(j.tenant, j.key), tenantLink(j.tenant), [outcomeTag(j), j.last_failure_code && h("small", {}, j.failure_code === j.last_failure_code ? " " : " after ", text(j.last_failure_code))],
       time(j.finished_at), span(j.waited), ranFor(j), count(j.attempts), count(j.throttles), text(j.worker_id), logsLink(j.url)]
       .slice(0, names.length),
   })), none);
@@ -34,4 +34,5 @@ export const delayFacts = (j) => [fact("waited", span(j.waited)), fact("429s", c
 export const finishedFacts = (j) => h("dl", {},
   fact("tenant", tenantLink(j.tenant)), j.category && fact("category", text(j.category)), fact("due", time(j.due_at)), delayFacts(j),
   j.started_at && [fact("started", time(j.started_at)), fact("ran for", ranFor(j))], fact("finished", time(j.finished_at)), fact("attempts", count(j.attempts)),
-  j.worker_id && fact("worker", text(j.worker_id)), j.last_failure_code && fact("last failure code", text(j.last_failure_code)));
+  j.worker_id && fact("worker", text(j.worker_id)), j.last_failure_code && fact("last failure code", text(j.last_failure_code)),
+  j.failure_code && j.failure_code !== j.last_failure_code && fact("ended by", text(j.failure_code)));

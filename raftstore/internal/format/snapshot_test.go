@@ -296,7 +296,7 @@ func everyRow() []admission.Row {
 			Meters: []admission.MeterTotal{{Name: "in", Amount: 1, Expired: 2, Estimated: 3}},
 		}},
 		admission.FinishedRow{Pool: "p", Job: admission.FinishedJob{
-			Tenant: "t", Key: "k", Category: "c", Outcome: 1, Attempts: 2, WorkerID: "w", FailureCode: "f", DueAt: 3, StartedAt: 4, FinishedAt: 5, Lane: "l", Throttles: 8, At: 6, Seq: 7,
+			Tenant: "t", Key: "k", Category: "c", Outcome: 1, Attempts: 2, WorkerID: "w", FailureCode: "f", DueAt: 3, StartedAt: 4, FinishedAt: 5, Lane: "l", EarlierCode: "e", Throttles: 8, At: 6, Seq: 7,
 		}},
 		admission.DoneRow{Pool: "p", Tenant: "t", Key: "d", At: 1, Seq: 2},
 		admission.EndedRow{Token: token, Pool: "p", Tenant: "t", At: 1, Seq: 2, Expired: true, Loss: admission.LossRevoked, Settlement: &admission.Settlement{

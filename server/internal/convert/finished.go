@@ -1,6 +1,7 @@
 package convert
 
 import (
+	"cmp"
 	"encoding/binary"
 	"net/url"
 
@@ -54,7 +55,7 @@ func WriteFinished(l FinishedListing, page admission.FinishedPage) *admitv1.List
 	for _, j := range page.Jobs {
 		job := &admitv1.FinishedJob{
 			Tenant: j.Tenant, Key: j.Key, Category: j.Category, Outcome: admitv1.FinishedJob_Outcome(j.Outcome), Attempts: j.Attempts,
-			WorkerId: j.WorkerID, LastFailureCode: j.FailureCode, Throttles: int32(j.Throttles), Url: link(j.Tenant, j.Key),
+			WorkerId: j.WorkerID, LastFailureCode: cmp.Or(j.EarlierCode, j.FailureCode), Throttles: int32(j.Throttles), Url: link(j.Tenant, j.Key),
 			DueAt: writeWall(j.DueAt), StartedAt: optionalWall(j.StartedAt), FinishedAt: writeWall(j.FinishedAt), Waited: durationpb.New(j.Waited()),
 		}
 		if job.Outcome == admitv1.FinishedJob_OUTCOME_DEAD {

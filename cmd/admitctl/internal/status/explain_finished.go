@@ -57,6 +57,9 @@ func finishedText(w io.Writer, heading string, j *admitv1.FinishedJob) {
 	if j.GetLastFailureCode() != "" {
 		fmt.Fprintln(w, "  last failure code:", j.GetLastFailureCode())
 	}
+	if code := j.GetFailureCode(); code != "" && code != j.GetLastFailureCode() {
+		fmt.Fprintln(w, "  ended by:", code)
+	}
 	if j.GetUrl() != "" {
 		fmt.Fprintln(w, "  logs:", j.GetUrl())
 	}

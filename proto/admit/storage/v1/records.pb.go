@@ -1021,7 +1021,9 @@ type FinishedJob struct {
 	// The lane in which it ended. Level 10.
 	Lane string `protobuf:"bytes,13,opt,name=lane,proto3" json:"lane,omitempty"`
 	// Its 429s. Level 10.
-	Throttles     uint32 `protobuf:"varint,14,opt,name=throttles,proto3" json:"throttles,omitempty"`
+	Throttles uint32 `protobuf:"varint,14,opt,name=throttles,proto3" json:"throttles,omitempty"`
+	// The code of the attempt before the engine gave up on a queued job. Level 10.
+	EarlierCode   string `protobuf:"bytes,15,opt,name=earlier_code,json=earlierCode,proto3" json:"earlier_code,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1154,6 +1156,13 @@ func (x *FinishedJob) GetThrottles() uint32 {
 	return 0
 }
 
+func (x *FinishedJob) GetEarlierCode() string {
+	if x != nil {
+		return x.EarlierCode
+	}
+	return ""
+}
+
 var File_admit_storage_v1_records_proto protoreflect.FileDescriptor
 
 const file_admit_storage_v1_records_proto_rawDesc = "" +
@@ -1231,7 +1240,7 @@ const file_admit_storage_v1_records_proto_rawDesc = "" +
 	"\abudgets\x18\x06 \x01(\tR\abudgets\"R\n" +
 	"\vFinishedRow\x12\x12\n" +
 	"\x04pool\x18\x01 \x01(\tR\x04pool\x12/\n" +
-	"\x03job\x18\x02 \x01(\v2\x1d.admit.storage.v1.FinishedJobR\x03job\"\xf4\x02\n" +
+	"\x03job\x18\x02 \x01(\v2\x1d.admit.storage.v1.FinishedJobR\x03job\"\x97\x03\n" +
 	"\vFinishedJob\x12\x16\n" +
 	"\x06tenant\x18\x01 \x01(\tR\x06tenant\x12\x10\n" +
 	"\x03key\x18\x02 \x01(\tR\x03key\x12\x1a\n" +
@@ -1249,7 +1258,8 @@ const file_admit_storage_v1_records_proto_rawDesc = "" +
 	"\x02at\x18\v \x01(\x03R\x02at\x12\x10\n" +
 	"\x03seq\x18\f \x01(\x04R\x03seq\x12\x12\n" +
 	"\x04lane\x18\r \x01(\tR\x04lane\x12\x1c\n" +
-	"\tthrottles\x18\x0e \x01(\rR\tthrottlesB:Z8github.com/admitd/admit/proto/admit/storage/v1;storagev1b\x06proto3"
+	"\tthrottles\x18\x0e \x01(\rR\tthrottles\x12!\n" +
+	"\fearlier_code\x18\x0f \x01(\tR\vearlierCodeB:Z8github.com/admitd/admit/proto/admit/storage/v1;storagev1b\x06proto3"
 
 var (
 	file_admit_storage_v1_records_proto_rawDescOnce sync.Once

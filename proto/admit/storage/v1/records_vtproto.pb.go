@@ -840,6 +840,13 @@ func (m *FinishedJob) MarshalToSizedBufferVT(dAtA []byte) (int, error) {
 		i -= len(m.unknownFields)
 		copy(dAtA[i:], m.unknownFields)
 	}
+	if len(m.EarlierCode) > 0 {
+		i -= len(m.EarlierCode)
+		copy(dAtA[i:], m.EarlierCode)
+		i = protohelpers.EncodeVarint(dAtA, i, uint64(len(m.EarlierCode)))
+		i--
+		dAtA[i] = 0x7a
+	}
 	if m.Throttles != 0 {
 		i = protohelpers.EncodeVarint(dAtA, i, uint64(m.Throttles))
 		i--
@@ -1299,6 +1306,10 @@ func (m *FinishedJob) SizeVT() (n int) {
 	}
 	if m.Throttles != 0 {
 		n += 1 + protohelpers.SizeOfVarint(uint64(m.Throttles))
+	}
+	l = len(m.EarlierCode)
+	if l > 0 {
+		n += 1 + l + protohelpers.SizeOfVarint(uint64(l))
 	}
 	n += len(m.unknownFields)
 	return n
@@ -3759,6 +3770,38 @@ func (m *FinishedJob) UnmarshalVT(dAtA []byte) error {
 					break
 				}
 			}
+		case 15:
+			if wireType != 2 {
+				return fmt.Errorf("proto: wrong wireType = %d for field EarlierCode", wireType)
+			}
+			var stringLen uint64
+			for shift := uint(0); ; shift += 7 {
+				if shift >= 64 {
+					return protohelpers.ErrIntOverflow
+				}
+				if iNdEx >= l {
+					return io.ErrUnexpectedEOF
+				}
+				b := dAtA[iNdEx]
+				iNdEx++
+				stringLen |= uint64(b&0x7F) << shift
+				if b < 0x80 {
+					break
+				}
+			}
+			intStringLen := int(stringLen)
+			if intStringLen < 0 {
+				return protohelpers.ErrInvalidLength
+			}
+			postIndex := iNdEx + intStringLen
+			if postIndex < 0 {
+				return protohelpers.ErrInvalidLength
+			}
+			if postIndex > l {
+				return io.ErrUnexpectedEOF
+			}
+			m.EarlierCode = string(dAtA[iNdEx:postIndex])
+			iNdEx = postIndex
 		default:
 			iNdEx = preIndex
 			skippy, err := protohelpers.Skip(dAtA[iNdEx:])

@@ -2388,6 +2388,7 @@ func finishedJobToPStoragev1FinishedJob(source admission.FinishedJob) *v1.Finish
 	storagev1FinishedJob.Seq = source.Seq
 	storagev1FinishedJob.Lane = source.Lane
 	storagev1FinishedJob.Throttles = widenUint16(source.Throttles)
+	storagev1FinishedJob.EarlierCode = source.EarlierCode
 	return &storagev1FinishedJob
 }
 func limitBoundaryToPStoragev1Boundary(source admission.Boundary) *v1.Boundary {
@@ -2855,6 +2856,7 @@ func pStoragev1FinishedJobToFinishedJob(source *v1.FinishedJob) admission.Finish
 		finishedJob.At = admission.Instant((*source).At)
 		finishedJob.Seq = (*source).Seq
 		finishedJob.Lane = (*source).Lane
+		finishedJob.EarlierCode = (*source).EarlierCode
 	}
 	return finishedJob
 }
