@@ -44,9 +44,10 @@ class Anthropic:
         request = {"model": "claude-sonnet-4", "max_tokens": 1024}
         document = {"type": "document", "source": {"type": "file", "file_id": file.id}}
         messages = self.api.beta.messages
-        with messages.stream(messages=[{"role": "user", "content": [document]}], thread={"type": "create"}, **request) as s:
+        first, again = [{"role": "user", "content": [document]}], [{"role": "user", "content": "Again"}]
+        with messages.stream(messages=first, thread={"type": "create"}, **request) as s:
             thread = {"type": "continue", "previous_message_id": s.get_final_message().id}
-        return messages.create(messages=[{"role": "user", "content": "Again"}], thread=thread, **request).content[0].text
+        return messages.create(messages=again, thread=thread, **request).content[0].text
 
     def delete(self, file: Any) -> None:
         self.api.files.delete(file.id)

@@ -27,7 +27,8 @@ with sync_playwright() as playwright:
     rows = page.get_by_role("table", name="Held tenants").locator("tbody tr")
     expect(rows.filter(has_text="email")).to_contain_text("needs a worker")
     expect(rows.filter(has_text="export")).not_to_contain_text("needs a worker")
-    for key, status in (("email/1", "No worker polls for it"), ("report/1", "No worker polls for it"), ("export/2", "POOL_CAP: ")):
+    no_worker = "No worker polls for it"
+    for key, status in (("email/1", no_worker), ("report/1", no_worker), ("export/2", "POOL_CAP: ")):
         page.goto(f"{url}#jobs/job?tenant=acme&key={key}")
         expect(page.get_by_role("heading", name=key)).to_be_visible()
         expect(page.locator(".status")).to_contain_text(status)

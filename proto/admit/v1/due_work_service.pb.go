@@ -931,8 +931,6 @@ type ListEntriesRequest struct {
 	Tenant string `protobuf:"bytes,2,opt,name=tenant,proto3" json:"tenant,omitempty"`
 	// Filter by lane. Empty means all. An unknown lane is INVALID_ARGUMENT.
 	Lane string `protobuf:"bytes,3,opt,name=lane,proto3" json:"lane,omitempty"`
-	// Filter by group. Empty means all.
-	Group string `protobuf:"bytes,13,opt,name=group,proto3" json:"group,omitempty"`
 	// Return only jobs due before this time. Unset means all.
 	DueBefore *timestamppb.Timestamp `protobuf:"bytes,4,opt,name=due_before,json=dueBefore,proto3" json:"due_before,omitempty"`
 	// Jobs per page, 1 to 1000. 0 means 100.
@@ -952,7 +950,9 @@ type ListEntriesRequest struct {
 	// Return only queued jobs that wait for a retry after a failure or a 429.
 	Retrying bool `protobuf:"varint,11,opt,name=retrying,proto3" json:"retrying,omitempty"`
 	// Return only retrying jobs whose last failure had this code. Empty means all jobs.
-	FailureCode   string `protobuf:"bytes,12,opt,name=failure_code,json=failureCode,proto3" json:"failure_code,omitempty"`
+	FailureCode string `protobuf:"bytes,12,opt,name=failure_code,json=failureCode,proto3" json:"failure_code,omitempty"`
+	// Filter by group. Empty means all.
+	Group         string `protobuf:"bytes,13,opt,name=group,proto3" json:"group,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1004,13 +1004,6 @@ func (x *ListEntriesRequest) GetTenant() string {
 func (x *ListEntriesRequest) GetLane() string {
 	if x != nil {
 		return x.Lane
-	}
-	return ""
-}
-
-func (x *ListEntriesRequest) GetGroup() string {
-	if x != nil {
-		return x.Group
 	}
 	return ""
 }
@@ -1074,6 +1067,13 @@ func (x *ListEntriesRequest) GetRetrying() bool {
 func (x *ListEntriesRequest) GetFailureCode() string {
 	if x != nil {
 		return x.FailureCode
+	}
+	return ""
+}
+
+func (x *ListEntriesRequest) GetGroup() string {
+	if x != nil {
+		return x.Group
 	}
 	return ""
 }
@@ -2624,8 +2624,7 @@ const file_admit_v1_due_work_service_proto_rawDesc = "" +
 	"\x12ListEntriesRequest\x12\x12\n" +
 	"\x04pool\x18\x01 \x01(\tR\x04pool\x12\x16\n" +
 	"\x06tenant\x18\x02 \x01(\tR\x06tenant\x12\x12\n" +
-	"\x04lane\x18\x03 \x01(\tR\x04lane\x12\x14\n" +
-	"\x05group\x18\r \x01(\tR\x05group\x129\n" +
+	"\x04lane\x18\x03 \x01(\tR\x04lane\x129\n" +
 	"\n" +
 	"due_before\x18\x04 \x01(\v2\x1a.google.protobuf.TimestampR\tdueBefore\x12\x1b\n" +
 	"\tpage_size\x18\x05 \x01(\x05R\bpageSize\x12\x1d\n" +
@@ -2638,7 +2637,8 @@ const file_admit_v1_due_work_service_proto_rawDesc = "" +
 	"\texact_key\x18\n" +
 	" \x01(\bR\bexactKey\x12\x1a\n" +
 	"\bretrying\x18\v \x01(\bR\bretrying\x12!\n" +
-	"\ffailure_code\x18\f \x01(\tR\vfailureCode\"\xb2\x01\n" +
+	"\ffailure_code\x18\f \x01(\tR\vfailureCode\x12\x14\n" +
+	"\x05group\x18\r \x01(\tR\x05group\"\xb2\x01\n" +
 	"\x13ListEntriesResponse\x12)\n" +
 	"\aentries\x18\x01 \x03(\v2\x0f.admit.v1.EntryR\aentries\x12&\n" +
 	"\x0fnext_page_token\x18\x02 \x01(\tR\rnextPageToken\x12\x1b\n" +

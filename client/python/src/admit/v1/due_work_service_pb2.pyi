@@ -170,11 +170,10 @@ class RunEntriesNowResponse(_message.Message):
     def __init__(self, made_due: _Optional[int] = ..., next_page_token: _Optional[str] = ..., examples: _Optional[_Iterable[_Union[_entry_pb2.Entry, _Mapping]]] = ..., decided: _Optional[_Union[_log_position_pb2.LogPosition, _Mapping]] = ...) -> None: ...
 
 class ListEntriesRequest(_message.Message):
-    __slots__ = ("pool", "tenant", "lane", "group", "due_before", "page_size", "page_token", "stale", "state", "key_prefix", "exact_key", "retrying", "failure_code")
+    __slots__ = ("pool", "tenant", "lane", "due_before", "page_size", "page_token", "stale", "state", "key_prefix", "exact_key", "retrying", "failure_code", "group")
     POOL_FIELD_NUMBER: _ClassVar[int]
     TENANT_FIELD_NUMBER: _ClassVar[int]
     LANE_FIELD_NUMBER: _ClassVar[int]
-    GROUP_FIELD_NUMBER: _ClassVar[int]
     DUE_BEFORE_FIELD_NUMBER: _ClassVar[int]
     PAGE_SIZE_FIELD_NUMBER: _ClassVar[int]
     PAGE_TOKEN_FIELD_NUMBER: _ClassVar[int]
@@ -184,10 +183,10 @@ class ListEntriesRequest(_message.Message):
     EXACT_KEY_FIELD_NUMBER: _ClassVar[int]
     RETRYING_FIELD_NUMBER: _ClassVar[int]
     FAILURE_CODE_FIELD_NUMBER: _ClassVar[int]
+    GROUP_FIELD_NUMBER: _ClassVar[int]
     pool: str
     tenant: str
     lane: str
-    group: str
     due_before: _timestamp_pb2.Timestamp
     page_size: int
     page_token: str
@@ -197,7 +196,8 @@ class ListEntriesRequest(_message.Message):
     exact_key: bool
     retrying: bool
     failure_code: str
-    def __init__(self, pool: _Optional[str] = ..., tenant: _Optional[str] = ..., lane: _Optional[str] = ..., group: _Optional[str] = ..., due_before: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., page_size: _Optional[int] = ..., page_token: _Optional[str] = ..., stale: _Optional[bool] = ..., state: _Optional[_Union[_entry_pb2.EntryState, str]] = ..., key_prefix: _Optional[str] = ..., exact_key: _Optional[bool] = ..., retrying: _Optional[bool] = ..., failure_code: _Optional[str] = ...) -> None: ...
+    group: str
+    def __init__(self, pool: _Optional[str] = ..., tenant: _Optional[str] = ..., lane: _Optional[str] = ..., due_before: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., page_size: _Optional[int] = ..., page_token: _Optional[str] = ..., stale: _Optional[bool] = ..., state: _Optional[_Union[_entry_pb2.EntryState, str]] = ..., key_prefix: _Optional[str] = ..., exact_key: _Optional[bool] = ..., retrying: _Optional[bool] = ..., failure_code: _Optional[str] = ..., group: _Optional[str] = ...) -> None: ...
 
 class ListEntriesResponse(_message.Message):
     __slots__ = ("entries", "next_page_token", "log_index", "age")
