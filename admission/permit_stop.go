@@ -158,11 +158,9 @@ func (s *State) endAttempt(ref permitRef, op *Release, keyOverloaded bool) {
 	if postponed { // only its buckets treat it differently from a snooze
 		ended.Outcome = OutcomeSnoozed
 	}
-	if ref.cancelled() && ended.Outcome == OutcomeDone {
-		s.recordDoneAnyway(ref)
-	}
 	switch {
 	case ref.cancelled() && ended.Outcome == OutcomeDone && !op.namesNextRun():
+		s.recordDoneAnyway(ref)
 		s.finishCancelled(ref)
 	case ref.cancelled() || ref.job() == "":
 	case op.Stopped.interrupts() && !postponed:
