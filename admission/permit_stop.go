@@ -160,7 +160,6 @@ func (s *State) endAttempt(ref permitRef, op *Release, keyOverloaded bool) {
 	}
 	switch {
 	case ref.cancelled() && ended.Outcome == OutcomeDone && !op.namesNextRun():
-		s.recordDoneAnyway(ref)
 		s.finishCancelled(ref)
 	case ref.cancelled() || ref.job() == "":
 	case op.Stopped.interrupts() && !postponed:

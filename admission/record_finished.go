@@ -34,22 +34,6 @@ func (s *State) recordFinished(e *dueJob, outcome finished.Outcome, by *permitRo
 	t.pool.finished.Add(j)
 }
 
-// recordDoneAnyway corrects the record of a job that was cancelled while it ran, and whose worker then finished it. A
-// record without a start is that of a later job, since none can start while this run is live.
-func (s *State) recordDoneAnyway(ref permitRef) {
-	t := ref.permit.flow.tenant
-	if !s.featureLevel.has(recordDelays) || !t.pool.finished.Enabled() || ref.job() == "" {
-		return
-	}
-	for _, was := range t.pool.finished.List(FinishedFilter{Tenant: t.id, Key: ref.job()}, 1, s.t) {
-		if was.Outcome == finished.Cancelled && was.StartedAt != 0 {
-			j := *was
-			j.Outcome, j.FinishedAt, j.At = finished.Done, s.w, s.t
-			t.pool.finished.Add(j)
-		}
-	}
-}
-
 // failureCode returns the attempt's failure code. If it has none because the engine ended it, the code is derived from
 // the outcome.
 func (a *Attempt) failureCode() string {

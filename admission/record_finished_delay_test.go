@@ -63,18 +63,6 @@ func TestADeadlineDoesNotEraseTheProvidersCode(t *testing.T) {
 	want(t, "the codes", page.Jobs[0].FailureCode+" "+page.Jobs[0].EarlierCode, "admit.deadline_exceeded http.500")
 }
 
-func TestACancelledJobThatFinishesIsRecordedAsDone(t *testing.T) {
-	for outcome, recorded := range map[Outcome]string{OutcomeDone: "DONE", OutcomeFailed: "CANCELLED"} {
-		s := tell(t, recording(0))
-		s.plan(in(0, "a", "k"))
-		token := s.claims("k")[0].Permit.Token
-		s.do(Unschedule{Pool: "p", Tenant: "a", Key: "k"})
-		s.restoreFromSnapshot()
-		s.release(token, with(outcome))
-		want(t, "the record", s.delaysOf("a", "k"), recorded+`, waited 0s, 0 throttled, ""`)
-	}
-}
-
 func TestEachOccurrenceCountsItsOwnDelays(t *testing.T) {
 	s := tell(t, recording(0))
 	s.plan(JobSpec{Tenant: "a", Key: "k", Relative: true, Every: time.Hour})

@@ -32,7 +32,7 @@ func TestEveryEndOfAJobIsRecorded(t *testing.T) {
 	s.plan(in(0, "a", "running"), in(time.Hour, "b", "queued"))
 	token = claim()
 	s.do(Unschedule{Pool: "p", Tenant: "a", Key: "running"}, Unschedule{Pool: "p", Tenant: "b", Key: "queued"})
-	s.release(token, with(OutcomeFailed))
+	s.release(token)
 	s.plan(JobSpec{Tenant: "a", Key: "late", Relative: true, DeadlineIn: time.Second})
 	s.wait(time.Second)
 	want(t, "tenant a", s.finishedJobs(FinishedFilter{Tenant: "a"}), "a/late DEAD 0 admit.deadline_exceeded;a/running CANCELLED 1 w;a/retried DONE 2 w;")

@@ -35,4 +35,5 @@ export const finishedFacts = (j) => h("dl", {},
   fact("tenant", tenantLink(j.tenant)), j.category && fact("category", text(j.category)), fact("due", time(j.due_at)), delayFacts(j),
   j.started_at && [fact("started", time(j.started_at)), fact("ran for", ranFor(j))], fact("finished", time(j.finished_at)), fact("attempts", count(j.attempts)),
   j.worker_id && fact("worker", text(j.worker_id)), j.last_failure_code && fact("last failure code", text(j.last_failure_code)),
+  j.outcome === "OUTCOME_CANCELLED" && j.started_at && fact("at the cancel", "running, so its worker may still have finished it"),
   j.failure_code && j.failure_code !== j.last_failure_code && fact("ended by", text(j.failure_code)));

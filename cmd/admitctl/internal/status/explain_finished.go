@@ -51,6 +51,9 @@ func finishedText(w io.Writer, heading string, j *admitv1.FinishedJob) {
 		fmt.Fprint(w, ", ran for ", cli.Rough(durationpb.New(j.GetFinishedAt().AsTime().Sub(j.GetStartedAt().AsTime()))))
 	}
 	fmt.Fprintln(w)
+	if j.GetOutcome() == admitv1.FinishedJob_OUTCOME_CANCELLED && j.GetStartedAt() != nil {
+		fmt.Fprintln(w, "  it was running at the cancel, so its worker may still have finished it")
+	}
 	if n := j.GetThrottles(); n > 0 {
 		fmt.Fprintf(w, "  throttled: the provider returned 429, %d in all, which used no attempt\n", n)
 	}

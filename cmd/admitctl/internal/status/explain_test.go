@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"google.golang.org/protobuf/types/known/durationpb"
+	"google.golang.org/protobuf/types/known/timestamppb"
 
 	admitv1 "github.com/admitd/admit/proto/admit/v1"
 )
@@ -45,6 +46,16 @@ func TestAJobWithoutAWorkerIsNotFreedByARelease(t *testing.T) {
 		heldText(&out, e, noWorker)
 		if !strings.HasPrefix(out.String(), want) {
 			t.Errorf("got %q, want %q", &out, want)
+		}
+	}
+}
+
+func TestARecordWarnsThatACancelledRunMayHaveFinished(t *testing.T) {
+	for _, started := range []*timestamppb.Timestamp{nil, timestamppb.Now()} {
+		var out strings.Builder
+		finishedText(&out, "finished", &admitv1.FinishedJob{Outcome: admitv1.FinishedJob_OUTCOME_CANCELLED, StartedAt: started})
+		if strings.Contains(out.String(), "may still have finished") != (started != nil) {
+			t.Errorf("started at %v: %s", started, &out)
 		}
 	}
 }
