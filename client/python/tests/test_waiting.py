@@ -14,7 +14,7 @@ from concurrency import POLICY, both_clients, eventually, in_event_loop, metric,
 from programs import TESTS, Process, run
 
 import admit
-from admit._transport import BlockingTransport
+from admit._transport import _CHANNEL_OPTIONS, BlockingTransport
 from admit.asgi import AdmitMiddleware
 from admit.v1.admission_service_pb2 import AcquireRequest
 
@@ -33,6 +33,13 @@ def node(start_node: Start) -> Process:
 def two_places(monkeypatch: pytest.MonkeyPatch) -> None:
     """For a lone tenant of a client without sessions."""
     monkeypatch.setattr("admit._connection.UNARY_WAITS", 6)
+
+
+@pytest.fixture
+def patient_pings(monkeypatch: pytest.MonkeyPatch) -> None:
+    """gRPC pings after a response, and would itself leave a node that freezes just then."""
+    options = dict(_CHANNEL_OPTIONS) | {"grpc.http2.ping_timeout_ms": 60_000, "grpc.keepalive_timeout_ms": 60_000}
+    monkeypatch.setattr("admit._transport._CHANNEL_OPTIONS", tuple(options.items()))
 
 
 def hold_slot() -> str:
@@ -155,6 +162,7 @@ async def test_long_calls_overflow(node: Process, connect: Connect, monkeypatch:
         assert [connection.is_closing() for connection in connections] == [False] * 3
 
 
+@pytest.mark.usefixtures("patient_pings")
 @both_clients
 @in_event_loop
 async def test_a_frozen_node_is_left_only_for_another(node: Process, start_node: Start, connect: Connect) -> None:
