@@ -28,8 +28,10 @@ function tell(text) {
 // as paragraphs, and `run`, which acts and returns a result message. It may also return input `fields`, and `ifUnknown`, the
 // advice to show if the call's outcome is unknown.
 export function button(method, label, subject, prepare, category) {
+  // With a key, a refresh never turns the button under the pointer into its neighbour. Pause and Resume share one, and so the focus.
+  const key = `${method.replace("Resume", "Pause")} ${subject}`;
   return !needsAdminToken() && may(method, category) && h("button", {
-    type: "button", class: "chip action", "aria-label": `${label} ${subject}`, onclick: () => confirm(`${label} ${subject}`, prepare),
+    type: "button", class: "chip action", "data-key": key, "aria-label": `${label} ${subject}`, onclick: () => confirm(`${label} ${subject}`, prepare),
   }, label);
 }
 
