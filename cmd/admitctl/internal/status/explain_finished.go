@@ -43,10 +43,7 @@ func finishedText(w io.Writer, heading string, j *admitv1.FinishedJob) {
 	if j.GetWorkerId() != "" {
 		fmt.Fprint(w, ", worker ", cli.Escape(j.GetWorkerId()))
 	}
-	fmt.Fprint(w, "\n  first due at ", cli.Moment(j.GetDueAt()))
-	if j.GetWaited() != nil { // older nodes do not report it
-		fmt.Fprint(w, ", waited ", cli.Rough(j.GetWaited()))
-	}
+	fmt.Fprint(w, "\n  first due at ", cli.Moment(j.GetDueAt()), ", waited ", cli.Rough(j.GetWaited()))
 	if j.GetStartedAt() != nil {
 		fmt.Fprint(w, ", ran for ", cli.Rough(durationpb.New(j.GetFinishedAt().AsTime().Sub(j.GetStartedAt().AsTime()))))
 	}
