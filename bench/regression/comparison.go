@@ -26,7 +26,7 @@ type pair [2]float64
 func (p pair) ratio() float64 { return p[current] / p[released] }
 
 func (p pair) String() string {
-	return fmt.Sprintf("%.0f → %.0f (**%.2f**)", p[released], p[current], p.ratio())
+	return fmt.Sprintf("%s → %s (**%.2f**)", pagepart.Thousands(p[released]), pagepart.Thousands(p[current]), p.ratio())
 }
 
 func (p pair) check(what string) error {
@@ -39,17 +39,18 @@ func (p pair) check(what string) error {
 // comparison is a workload's result, summed over its nodes, in the units of header.
 type comparison struct {
 	workload
-	calls           int
-	cpu, heap, peak pair
+	calls                 int
+	rate, cpu, heap, peak pair
 }
 
-const header = "| Load | Callers | Calls | CPU µs/call | Live heap, MB | Peak RSS, MB |\n|---|---|---|---|---|---|"
+const header = "| Load | Callers | Calls | Calls/s | CPU µs/call | Live heap, MB | Peak RSS, MB |\n|---|---|---|---|---|---|---|"
 
 func (c comparison) row() string {
-	return fmt.Sprintf("| %s | %d | %s | %v | %v | %v |", c.title, c.turn.Callers, pagepart.Thousands(float64(c.calls)), c.cpu, c.heap, c.peak)
+	return fmt.Sprintf("| %s | %d | %s | %v | %v | %v | %v |", c.title, c.turn.Callers, pagepart.Thousands(float64(c.calls)), c.rate, c.cpu, c.heap, c.peak)
 }
 
-// check leaves out the peak, which depends on when the last garbage collection happened to start.
+// check leaves out the peak, which depends on when the last garbage collection happened to start, and the
+// throughput, which also depends on the disk.
 func (c comparison) check() error {
 	err := c.cpu.check(c.title + ": CPU time per call")
 	if c.heap[current]-c.heap[released] > heapNoise {

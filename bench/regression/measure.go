@@ -15,7 +15,7 @@ import (
 // compare runs a workload on fresh nodes of both builds.
 //
 // A shared machine's speed drifts by far more than 10% within a minute, so the builds take turns
-// of a fraction of a second, in the order AB BA AB. CPU time is the total of all turns: a median
+// of a fraction of a second, in the order AB BA AB. The figures are totals of all turns: a median
 // would leave out garbage collection, which falls into few of them.
 func compare(ctx context.Context, w workload, builds [2]admitd.Programs, turns int, dir string) (c comparison, err error) {
 	c = comparison{workload: w, calls: turns * w.turn.Calls}
@@ -29,10 +29,12 @@ func compare(ctx context.Context, w workload, builds [2]admitd.Programs, turns i
 	}
 	for turn := range turns {
 		for i := range sides {
-			outcome := w.turn.Run(ctx, sides[(turn+i)%2].op)
+			s := sides[(turn+i)%2]
+			outcome := w.turn.Run(ctx, s.op)
 			if err := cmp.Or(ctx.Err(), outcome.Failure); err != nil {
 				return c, err
 			}
+			s.elapsed += outcome.Elapsed
 		}
 	}
 	for i, s := range sides {
@@ -43,6 +45,7 @@ func compare(ctx context.Context, w workload, builds [2]admitd.Programs, turns i
 			return c, err
 		}
 		c.cpu[i] = float64((cpu - s.startupCPU).Microseconds()) / float64(c.calls)
+		c.rate[i] = float64(c.calls) / s.elapsed.Seconds()
 		c.heap[i], c.peak[i] = heap/1e6, float64(peak)/1e6
 	}
 	return c, nil
@@ -53,6 +56,8 @@ type side struct {
 	admit      *admitd.Admit
 	op         system.Operation
 	startupCPU time.Duration
+	// elapsed is the length of its turns.
+	elapsed time.Duration
 }
 
 func (s *side) start(ctx context.Context, w workload, dir string) error {

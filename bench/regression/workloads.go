@@ -25,8 +25,10 @@ var workloads = []workload{
 	{"Go SDK Do, equal costs", 1, load.Count{Callers: 256, Calls: 2500}, throughSDK(sdk.Do)},
 	{"Go SDK Do, varied costs", 1, load.Count{Callers: 256, Calls: 2500}, throughSDK(doWithVariedCost)},
 	{"Rate-only Acquire", 1, load.Count{Callers: 256, Calls: 2000}, calls.Tokens},
-	{"Schedule 20 jobs, claim and release 10", 1, load.Count{Callers: 16, Calls: 200}, calls.Jobs},
+	{"Acquire or Release", 1, load.Count{Callers: 256, Calls: 2000}, calls.Permits},
 	{"Acquire or Release, three nodes", 3, load.Count{Callers: 256, Calls: 1500}, calls.Permits},
+	{"Schedule 20 jobs, claim and release 10", 1, load.Count{Callers: 16, Calls: 200}, calls.Jobs},
+	{"Schedule 20 jobs, claim and release 10, three nodes", 3, load.Count{Callers: 16, Calls: 150}, calls.Jobs},
 }
 
 func throughSDK(call sdk.Call) func(calls.Target) system.Open {
