@@ -31,16 +31,19 @@ var logKeys = map[string]string{
 
 // logCalls is the logging middleware for unary calls. Building a call's fields takes about
 // 15% of a busy node's CPU, and a success is logged only at debug level, so at other
-// levels the middleware sees only failures.
-func logCalls(log *slog.Logger) grpc.UnaryServerInterceptor {
+// levels the middleware sees only failures. traced makes room in the context for the field that traceCalls adds.
+func logCalls(log *slog.Logger, traced bool) grpc.UnaryServerInterceptor {
 	logged := logging.UnaryServerInterceptor(callLogger{log}, logOptions...)
 	return func(ctx context.Context, req any, info *grpc.UnaryServerInfo, handler grpc.UnaryHandler) (any, error) {
-		ctx, began := logging.InjectFields(ctx, nil), time.Now()
+		if traced {
+			ctx = logging.InjectFields(ctx, nil)
+		}
+		began := time.Now()
 		resp, err := handler(ctx, req)
 		if err == nil && !log.Enabled(ctx, slog.LevelDebug) {
 			return resp, nil
 		}
-		logging.AddFields(ctx, logging.Fields{"duration", time.Since(began)})
+		ctx = logging.InjectLogField(ctx, "duration", time.Since(began))
 		return logged(ctx, req, info, func(context.Context, any) (any, error) { return resp, err })
 	}
 }

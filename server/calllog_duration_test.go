@@ -16,7 +16,7 @@ import (
 func TestFailedCallIsLoggedWithItsDuration(t *testing.T) {
 	bubble.Test(t, func(t *testing.T) {
 		var out strings.Builder
-		intercept := logCalls(slog.New(slog.NewTextHandler(&out, nil)))
+		intercept := logCalls(slog.New(slog.NewTextHandler(&out, nil)), false)
 		for _, result := range []error{nil, errors.New("failed")} {
 			intercept(t.Context(), nil, &grpc.UnaryServerInfo{FullMethod: "/s/m"}, func(context.Context, any) (any, error) {
 				<-time.After(3 * time.Second)

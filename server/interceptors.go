@@ -6,6 +6,7 @@ import (
 	"log/slog"
 	"runtime/debug"
 	"slices"
+	"sync"
 
 	grpcprom "github.com/grpc-ecosystem/go-grpc-middleware/providers/prometheus"
 	"github.com/grpc-ecosystem/go-grpc-middleware/v2/interceptors/auth"
@@ -37,8 +38,8 @@ type middleware struct {
 func (m *middleware) unary(gate checkpoint) grpc.UnaryServerInterceptor {
 	return chain(
 		m.calls.UnaryServerInterceptor(),
-		logCalls(m.log),
-		selector.UnaryServerInterceptor(auth.UnaryServerInterceptor(requireIdentity), gate),
+		logCalls(m.log, m.traces != nil),
+		rejectUnknownCallers(gate),
 		rejectMalformed,
 		traceCalls(m.traces, m.traces.StartCall),
 		toStatus,
@@ -74,7 +75,7 @@ func (m *middleware) own() grpc.UnaryServerInterceptor {
 // forwardedChain is the chain for calls that a follower has already authenticated, authorized and counted.
 func forwardedChain(log *slog.Logger, traces *tracing.Tracer, waits waitLimit) grpc.UnaryServerInterceptor {
 	return chain(
-		logCalls(log.With("forwarded", true)),
+		logCalls(log.With("forwarded", true), traces != nil),
 		traceCalls(traces, traces.StartForwarded),
 		rejectMalformed,
 		toStatus,
@@ -84,16 +85,37 @@ func forwardedChain(log *slog.Logger, traces *tracing.Tracer, waits waitLimit) g
 	)
 }
 
-// chain joins interceptors. gRPC's own chaining is a server option, which HTTP and
+// chain joins interceptors, and leaves out the nil ones. gRPC's own chaining is a server option, which HTTP and
 // forwarded calls cannot use.
+//
+// It nests them once for each method, at the first call, because doing so for every call costs an allocation for each
+// interceptor. So later calls of a method must have an equivalent info and handler, as the generated code's do.
 func chain(all ...grpc.UnaryServerInterceptor) grpc.UnaryServerInterceptor {
+	var byMethod sync.Map
 	return func(ctx context.Context, req any, info *grpc.UnaryServerInfo, handler grpc.UnaryHandler) (any, error) {
-		for _, intercept := range slices.Backward(all) {
-			next := handler
+		nested, ok := byMethod.Load(info.FullMethod)
+		if !ok {
+			nested, _ = byMethod.LoadOrStore(info.FullMethod, nest(all, info, handler))
+		}
+		return nested.(grpc.UnaryHandler)(ctx, req)
+	}
+}
+
+func nest(all []grpc.UnaryServerInterceptor, info *grpc.UnaryServerInfo, handler grpc.UnaryHandler) grpc.UnaryHandler {
+	for _, intercept := range slices.Backward(all) {
+		if next := handler; intercept != nil {
 			handler = func(ctx context.Context, req any) (any, error) { return intercept(ctx, req, info, next) }
 		}
-		return handler(ctx, req)
 	}
+	return handler
+}
+
+// rejectUnknownCallers returns nil if gate accepts every caller.
+func rejectUnknownCallers(gate checkpoint) grpc.UnaryServerInterceptor {
+	if gate.guard == nil {
+		return nil
+	}
+	return selector.UnaryServerInterceptor(auth.UnaryServerInterceptor(requireIdentity), gate)
 }
 
 func rejectMalformed(ctx context.Context, req any, _ *grpc.UnaryServerInfo, handler grpc.UnaryHandler) (any, error) {
@@ -114,9 +136,13 @@ func rejectMalformedStream(srv any, stream grpc.ServerStream, _ *grpc.StreamServ
 	return handler(srv, &decodingStream{stream})
 }
 
+// traceCalls returns nil if tracing is off.
 func traceCalls(
 	traces *tracing.Tracer, start func(ctx context.Context, method string, req any) (context.Context, trace.Span),
 ) grpc.UnaryServerInterceptor {
+	if traces == nil {
+		return nil
+	}
 	return func(ctx context.Context, req any, info *grpc.UnaryServerInfo, handler grpc.UnaryHandler) (any, error) {
 		ctx, span := start(ctx, info.FullMethod, req)
 		if fields := traceFields(ctx); fields != nil {
