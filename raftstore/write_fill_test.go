@@ -36,8 +36,10 @@ func scheduleOf(jobs int) admission.Op {
 
 func TestTurnsGoByPoolThenLaneThenTenant(t *testing.T) {
 	var r ring
+	var tree occupancy
 	for _, name := range strings.Fields("ax1 ax1 ax2 ax3 ay1 ay1 bx1 bx1 bx1") {
-		r.push(&item{call: new(call), flow: flowKey{name[:1], name[1:2], name[2:]}})
+		flow := flowKey{name[:1], name[1:2], name[2:]}
+		r.push(&item{call: new(call), flow: flow, occupant: tree.of(flow)})
 	}
 	var got []string
 	for r.peek() != nil {
@@ -125,8 +127,8 @@ func TestEqualCallersKeepFullEntries(t *testing.T) {
 		}
 		q.fill(noon)
 		q.fill(noon)
-		if q.took(time.Minute); len(q.occupancy.occupants) > 0 {
-			t.Errorf("%d tenants: %d occupants are left", tenants, len(q.occupancy.occupants))
+		if q.took(time.Minute); len(q.occupancy.root.children) > 0 {
+			t.Errorf("%d tenants: %d pools are left", tenants, len(q.occupancy.root.children))
 		}
 	}
 }

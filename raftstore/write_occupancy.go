@@ -14,10 +14,6 @@ import (
 type occupancy struct {
 	now, swept time.Duration
 	root       occupant
-	// occupants holds each occupant that has rows or was seen since the last sweep. Idle ones stay
-	// only while their mean is at least negligibleRows, so their number at each level of the tree is at most
-	// the queue's average length divided by negligibleRows.
-	occupants map[occupantKey]*occupant
 }
 
 const (
@@ -39,26 +35,24 @@ type occupant struct {
 	at   time.Duration
 	// typical is the average size of this occupant's children, weighted by their arriving rows.
 	typical float64
-}
-
-type occupantKey struct {
-	parent *occupant
-	name   string
+	// children has each child that has rows or was seen since the last sweep. Idle ones stay only while their mean is at
+	// least negligibleRows, so their number at each level of the tree is at most the queue's average length divided by
+	// negligibleRows.
+	children map[string]*occupant
 }
 
 // of returns the occupant for a flow's tenant. It creates it, and those of its lane and pool, if
 // necessary.
 func (o *occupancy) of(flow flowKey) *occupant {
-	if o.occupants == nil {
-		o.occupants = make(map[occupantKey]*occupant)
-	}
 	parent := &o.root
 	for _, name := range [...]string{flow.pool, flow.lane, flow.tenant} {
-		key := occupantKey{parent, name}
-		n := o.occupants[key]
+		n := parent.children[name]
 		if n == nil {
 			n = &occupant{parent: parent, at: o.now}
-			o.occupants[key] = n
+			if parent.children == nil {
+				parent.children = make(map[string]*occupant)
+			}
+			parent.children[name] = n
 		}
 		n.meanAt(o.now)
 		parent = n
@@ -100,9 +94,16 @@ func (o *occupancy) advance(d time.Duration) {
 		return
 	}
 	o.swept = o.now
-	for key, n := range o.occupants {
-		if n.rows == 0 && n.meanAt(o.now) < negligibleRows {
-			delete(o.occupants, key)
+	o.root.sweep(o.now)
+}
+
+// sweep deletes the idle occupants below n.
+func (n *occupant) sweep(now time.Duration) {
+	for name, child := range n.children {
+		if child.rows == 0 && child.meanAt(now) < negligibleRows {
+			delete(n.children, name)
+		} else {
+			child.sweep(now)
 		}
 	}
 }

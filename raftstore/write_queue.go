@@ -137,6 +137,7 @@ func (q *queue) pushLocked(it *item, light bool) {
 func (q *queue) putBack(it *item) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
+	it.occupant = q.occupancy.of(it.flow) // a sweep may have deleted the earlier one
 	q.pushLocked(it, false)
 }
 

@@ -12,6 +12,7 @@ type ring struct {
 // branch is a pool, a lane or a tenant. It exists only while it has items.
 type branch struct {
 	branchKey
+	parent *branch
 	// first and last are the branches below it in order of turns, linked by next.
 	first, last, next *branch
 	// head and tail are a tenant's items, oldest first.
@@ -19,25 +20,21 @@ type branch struct {
 }
 
 type branchKey struct {
-	parent *branch
-	name   string
+	// of identifies the pool, lane or tenant. It lasts while it has queued items.
+	of *occupant
 	// batch gives a tenant's large batches a turn of their own, so that its single calls do not wait for them.
 	batch bool
 }
 
 // has reports whether the ring holds an item in the branch that the given item would join.
-func (r *ring) has(it *item) bool {
-	pool := r.branches[branchKey{parent: &r.root, name: it.flow.pool}]
-	lane := r.branches[branchKey{parent: pool, name: it.flow.lane}]
-	return r.branches[branchKey{lane, it.flow.tenant, it.call.largeBatch()}] != nil
-}
+func (r *ring) has(it *item) bool { return r.branches[it.branchKey()] != nil }
+
+func (it *item) branchKey() branchKey { return branchKey{it.occupant, it.call.largeBatch()} }
 
 func (r *ring) push(it *item) {
 	r.load += it.load
 	r.rows += it.rows
-	pool := r.branch(branchKey{parent: &r.root, name: it.flow.pool})
-	lane := r.branch(branchKey{parent: pool, name: it.flow.lane})
-	b := r.branch(branchKey{lane, it.flow.tenant, it.call.largeBatch()})
+	b := r.branch(it.branchKey())
 	if b.head == nil {
 		b.head = it
 	} else {
@@ -79,12 +76,16 @@ func (r *ring) pop() *item {
 	return it
 }
 
-// branch finds a branch, or adds it after its siblings.
+// branch finds a branch, or adds it after its siblings, and likewise the branches above it.
 func (r *ring) branch(key branchKey) *branch {
+	if key.of.parent == nil {
+		return &r.root
+	}
 	b := r.branches[key]
 	if b != nil {
 		return b
 	}
+	parent := r.branch(branchKey{of: key.of.parent})
 	b = r.spare
 	if b == nil {
 		b = new(branch)
@@ -92,8 +93,8 @@ func (r *ring) branch(key branchKey) *branch {
 	if r.branches == nil {
 		r.branches = make(map[branchKey]*branch)
 	}
-	r.spare, r.branches[key], b.branchKey = b.next, b, key
-	key.parent.append(b)
+	r.spare, r.branches[key], b.branchKey, b.parent = b.next, b, key, parent
+	parent.append(b)
 	return b
 }
 
