@@ -76,28 +76,23 @@ func (s *State) Shedding(at Instant, w Wall, q SheddingQuery) Shedding {
 		return Shedding{At: at, Index: s.index, Revision: s.revision}
 	}
 	v := s.shedView(p, at, w)
-	v.call, v.unclaimed = q.Call, q.Unclaimed
-	out := Shedding{At: v.at, Index: s.index, Revision: s.revision, Lanes: v.laneStates(), Totals: v.totals()}
-	if q.Tenant != "" {
-		out.Held = v.appendRows(nil, p.tenant(q.Tenant))
-		return out
-	}
-	out.Held, out.More = v.tenants(q.HeldRows)
-	return out
+	v.setQuery(q)
+	return v.report(q)
 }
 
 // Wants reports whether a tenant has demand in a pool that could be held back. Shedding returns the same report for all
 // tenants that have none.
 func (s *State) Wants(pool, tenant string) bool {
 	p := s.pools.byName(pool)
-	if p == nil {
-		return false
-	}
-	t := p.tenants.Get(tenant)
+	return p != nil && p.tenants.Get(tenant).wants()
+}
+
+// wants is Wants for a tenant that may be nil.
+func (t *tenant) wants() bool {
 	return t != nil && slices.ContainsFunc(t.flows, func(f *flow) bool { return f.row != nil && f.row.totals.wants })
 }
 
-// shedView is the working state for one shedding report.
+// shedView is the working state for the shedding reports of one pool at one moment.
 type shedView struct {
 	s    *State
 	pool *pool
@@ -120,6 +115,26 @@ func (s *State) shedView(p *pool, at Instant, w Wall) *shedView {
 	v := &shedView{s: s, pool: p, at: max(at, s.t), w: w}
 	v.findHeld()
 	return v
+}
+
+// setQuery prepares the view for q's report.
+func (v *shedView) setQuery(q SheddingQuery) {
+	v.call, v.unclaimed, v.cycled = q.Call, q.Unclaimed, collection.Map[flowKey, bool]{}
+}
+
+func (v *shedView) report(q SheddingQuery) Shedding {
+	out := v.summary()
+	if q.Tenant != "" {
+		out.Held = v.appendRows(nil, v.pool.tenant(q.Tenant))
+		return out
+	}
+	out.Held, out.More = v.tenants(q.HeldRows)
+	return out
+}
+
+// summary returns a report without held rows.
+func (v *shedView) summary() Shedding {
+	return Shedding{At: v.at, Index: v.s.index, Revision: v.s.revision, Lanes: v.laneStates(), Totals: v.totals()}
 }
 
 func (v *shedView) laneStates() []LaneState {
@@ -209,6 +224,9 @@ func (v *shedView) tenants(limit int) (rows []HeldTenant, more bool) {
 		with := v.appendRows(rows, t)
 		if len(with) == len(rows) {
 			return true
+		}
+		if shown == 0 { // one allocation for the usual report, in which each tenant has one row
+			with = slices.Grow(with, min(limit, v.pool.wanting.Len()))
 		}
 		shown++
 		if shown > limit {

@@ -124,12 +124,13 @@ func (t *term) applied(e admission.Entry, id uint64, results []admission.Result)
 		p.endSpans(e.Index, nil)
 	}
 	t.s.fsm.read(func(st *admission.State) {
-		clear(t.sheds)
+		at, _ := st.Now()
+		reports := st.Reporter(at, e.W)
 		if p != nil {
 			t.s.observeCommit(st)
-			t.answer(st, p, e, results)
+			t.answer(st, &reports, p, e, results)
 		}
-		t.endWaits(st, e)
+		t.endWaits(st, &reports, e)
 	})
 	notify(t.polls.look)
 }

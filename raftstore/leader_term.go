@@ -33,7 +33,8 @@ type term struct {
 	polls   *polls
 	waits   *waits
 	reports *reports
-	// wake signals the proposer that operations were queued.
+	// wake signals the proposer that operations were queued. The proposer does not receive from it while a log entry is
+	// in flight.
 	wake chan struct{}
 	// tickWanted asks the proposer for a log entry, even one without operations.
 	tickWanted atomic.Bool
@@ -49,8 +50,6 @@ type term struct {
 	// ends. Only the proposer uses it.
 	unsettled bool
 
-	// sheds caches the pool status reports (admission.Shedding) built while responding to one log entry.
-	sheds map[admission.SheddingQuery]*admission.Shedding
 	// lastRefused caches a Shedding for showRefused to reuse.
 	lastRefused atomic.Pointer[lastRefused]
 	// scarceUntil is the admission.Instant until which queued operations are rechecked just before they are
@@ -78,7 +77,6 @@ func openTerm(s *Store) (*term, error) {
 		wake:     make(chan struct{}, 1),
 		returned: make(chan *proposal, 1),
 		lastID:   randomID(),
-		sheds:    make(map[admission.SheddingQuery]*admission.Shedding),
 	}
 	t.polls, t.waits, t.reports = newPolls(t), newWaits(t), newReports()
 	level, err := s.openingLevel()

@@ -4,7 +4,7 @@ import "github.com/admitd/admit/admission"
 
 // answer responds to the callers of a log entry that this term proposed, right after it was
 // applied. The caller must hold the state's read lock.
-func (t *term) answer(st *admission.State, p *proposal, e admission.Entry, results []admission.Result) {
+func (t *term) answer(st *admission.State, reports *admission.Reporter, p *proposal, e admission.Entry, results []admission.Result) {
 	at, _ := st.Now()
 	for i, it := range p.items {
 		result := results[i]
@@ -35,7 +35,7 @@ func (t *term) answer(st *admission.State, p *proposal, e admission.Entry, resul
 			a.Limits = st.ShareLevels(at, op)
 		}
 		a.setLimits(st, at, it.limitsOf)
-		a.Shedding = buildShedding(st, at, e.W, sheddingQuery(e.Ops[i], result, it), t.sheds)
+		a.Shedding = reports.Shedding(sheddingQuery(e.Ops[i], result, it))
 		it.call.finish()
 	}
 }
@@ -46,31 +46,6 @@ func queuedWaiterKey(r admission.Result) admission.WaiterKey {
 		return r.Decision.Waiter
 	}
 	return admission.WaiterKey{}
-}
-
-// nothingHeld is the HeldRows value in buildShedding's cache key for a tenant with no demand that could be held
-// back (see State.Wants). All such tenants of a pool share one Shedding.
-const nothingHeld = -1
-
-// buildShedding returns the pool status that accompanies a response, as selected by q, or nil if q names no pool.
-// It caches results in built, so that the responses to one log entry share them.
-func buildShedding(
-	st *admission.State, at admission.Instant, w admission.Wall, q admission.SheddingQuery,
-	built map[admission.SheddingQuery]*admission.Shedding,
-) *admission.Shedding {
-	if q.Pool == "" {
-		return nil
-	}
-	shown := q
-	if q.Tenant != "" && !st.Wants(q.Pool, q.Tenant) {
-		shown.Tenant, shown.HeldRows = "", nothingHeld
-	}
-	if s, ok := built[shown]; ok {
-		return s
-	}
-	s := st.Shedding(at, w, q)
-	built[shown] = &s
-	return &s
 }
 
 // sheddingQuery returns the query for the Shedding that accompanies a result. A query without a

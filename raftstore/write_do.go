@@ -44,13 +44,13 @@ func (s *Store) Do(ctx context.Context, reqs ...Request) ([]Answer, error) {
 		a, err := t.scheduleInOrder(ctx, reqs[0], op)
 		return []Answer{a}, err
 	}
-	arrived, _ := t.now()
+	arrived, w := t.now()
 	deadline, _ := ctx.Deadline()
 	for _, r := range reqs {
 		s.shorten(r, deadline)
 	}
 	answers := make([]Answer, len(reqs))
-	if t.refuseAll(reqs, answers) {
+	if t.refuseAll(arrived, w, reqs, answers) {
 		return answers, nil
 	}
 	if answers, err = t.decide(ctx, reqs, answers); err != nil {
@@ -64,8 +64,8 @@ func (s *Store) Do(ctx context.Context, reqs ...Request) ([]Answer, error) {
 
 // refuseAll fills in answers for the requests that need no log entry (see refuse), and reports
 // whether that covers all of them.
-func (t *term) refuseAll(reqs []Request, answers []Answer) bool {
-	refused := t.refuse(t.now, len(reqs), func(i int) Request { return reqs[i] }, func(i int, a Answer) { answers[i] = a })
+func (t *term) refuseAll(at admission.Instant, w admission.Wall, reqs []Request, answers []Answer) bool {
+	refused := t.refuse(at, w, len(reqs), func(i int) Request { return reqs[i] }, func(i int, a Answer) { answers[i] = a })
 	return refused == len(reqs)
 }
 

@@ -110,10 +110,10 @@ func (ws *waits) watch(quit <-chan struct{}) {
 		at, w := ws.t.at(now)
 		ws.t.s.fsm.read(func(st *admission.State) {
 			ended, next := ws.fire(st, at)
-			sheds := make(map[admission.SheddingQuery]*admission.Shedding)
+			reports := st.Reporter(at, w)
 			for _, it := range ended {
 				q := admission.SheddingQuery{Pool: it.flow.pool, Tenant: it.flow.tenant}
-				it.call.answers[it.place].Shedding = buildShedding(st, at, w, q, sheds)
+				it.call.answers[it.place].Shedding = reports.Shedding(q)
 				it.call.finish()
 			}
 			timer.Reset(now, next)

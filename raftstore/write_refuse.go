@@ -10,22 +10,18 @@ import (
 // that it does not delay applying the next log entry.
 const looksInTurn = 64
 
-// moment returns a point in time as both cluster time and wall time.
-type moment func() (admission.Instant, admission.Wall)
-
 // refuse checks n requests against the state at the given time, and calls told for each refusal or
 // dry run that needs no log entry. It returns the number of those. told runs while the state is locked.
-func (t *term) refuse(when moment, n int, request func(i int) Request, told func(i int, a Answer)) (refused int) {
+func (t *term) refuse(at admission.Instant, w admission.Wall, n int, request func(i int) Request, told func(i int, a Answer)) (refused int) {
 	for i := 0; i < n; {
 		if !mayBeRefused(request(i)) {
 			i++
 			continue
 		}
-		at, w := when()
-		sheds := make(map[admission.SheddingQuery]*admission.Shedding, 1)
 		t.s.fsm.read(func(st *admission.State) {
+			reports := st.Reporter(at, w)
 			for end := min(i+looksInTurn, n); i < end; i++ {
-				if a, stands := t.refusal(st, at, w, request(i), sheds); stands {
+				if a, stands := t.refusal(st, at, request(i), &reports); stands {
 					refused++
 					t.scarceUntil.Store(max(t.scarceUntil.Load(), int64(at.Add(scarceFor))))
 					told(i, a)
@@ -38,10 +34,7 @@ func (t *term) refuse(when moment, n int, request func(i int) Request, told func
 
 // refusal evaluates a request against st without changing it. stands is true if a is the final
 // response, so that no log entry is needed.
-func (t *term) refusal(
-	st *admission.State, at admission.Instant, w admission.Wall, r Request,
-	sheds map[admission.SheddingQuery]*admission.Shedding,
-) (a Answer, stands bool) {
+func (t *term) refusal(st *admission.State, at admission.Instant, r Request, reports *admission.Reporter) (a Answer, stands bool) {
 	a.NextDueIn, a.Place = admission.Absent, offLog(st)
 	switch op := r.Op.(type) {
 	case *admission.Take:
@@ -52,7 +45,7 @@ func (t *term) refusal(
 	case *admission.LeaseShare:
 		a.Result, stands = st.DecideLease(at, op)
 		if stands {
-			a.Shedding = t.showRefused(st, at, w, sheddingQuery(op, a.Result, nil), sheds)
+			a.Shedding = t.showRefused(st, at, sheddingQuery(op, a.Result, nil), reports)
 		}
 	case *admission.Acquire:
 		if op.RequestID != "" && !r.DryRun && t.mayHaveSuccessor() {
@@ -69,7 +62,7 @@ func (t *term) refusal(
 		a.Result, a.DryRun = new(res), r.DryRun
 		a.setLimits(st, at, r.limitsOf())
 		q := ifKnown(res.Err, admission.SheddingQuery{Pool: op.Pool, Tenant: op.Tenant})
-		a.Shedding = t.showRefused(st, at, w, q, sheds)
+		a.Shedding = t.showRefused(st, at, q, reports)
 	}
 	return a, stands
 }
@@ -85,20 +78,17 @@ type lastRefused struct {
 	shows *admission.Shedding
 }
 
-// showRefused is buildShedding for a request that is refused without a log entry. It reuses a
-// recent result where it can; see shownAgain.
-func (t *term) showRefused(
-	st *admission.State, at admission.Instant, w admission.Wall, q admission.SheddingQuery,
-	built map[admission.SheddingQuery]*admission.Shedding,
-) *admission.Shedding {
+// showRefused returns the Shedding for a request that is refused without a log entry. It reuses a
+// recent one where it can; see shownAgain.
+func (t *term) showRefused(st *admission.State, at admission.Instant, q admission.SheddingQuery, reports *admission.Reporter) *admission.Shedding {
 	if q.Pool == "" || st.Wants(q.Pool, q.Tenant) {
-		return buildShedding(st, at, w, q, built)
+		return reports.Shedding(q)
 	}
 	last := t.lastRefused.Load()
 	if last != nil && last.pool == q.Pool && last.shows.Index == st.Index() && at.Sub(last.shows.At) < shownAgain {
 		return last.shows
 	}
-	shows := buildShedding(st, at, w, q, built)
+	shows := reports.Shedding(q)
 	t.lastRefused.Store(&lastRefused{q.Pool, shows})
 	return shows
 }

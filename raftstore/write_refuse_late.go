@@ -18,17 +18,18 @@ const scarceFor = time.Second
 // winnow removes from a log entry's items those that would only be refused, and returns the rest.
 // It does nothing unless there was a refusal or a dry run within scarceFor.
 func (t *term) winnow(items []*item) []*item {
-	if at, _ := t.now(); at >= admission.Instant(t.scarceUntil.Load()) {
+	at, w := t.now()
+	if at >= admission.Instant(t.scarceUntil.Load()) {
 		return items
 	}
-	return t.setAside(t.refuseLate(items, t.now))
+	return t.setAside(t.refuseLate(items, at, w))
 }
 
 // refuseLate responds to the items that the state refuses at the given time, and returns the others. The items
 // were already picked for a log entry (see call.seal).
-func (t *term) refuseLate(items []*item, when moment) []*item {
+func (t *term) refuseLate(items []*item, at admission.Instant, w admission.Wall) []*item {
 	request := func(i int) Request { return Request{Op: items[i].refusable, ExplainDenial: items[i].limitsOf.ifShed} }
-	t.refuse(when, len(items), request, func(i int, a Answer) {
+	t.refuse(at, w, len(items), request, func(i int, a Answer) {
 		it := items[i]
 		items[i] = nil
 		it.call.answers[it.place] = a
@@ -75,7 +76,8 @@ func (t *term) setAside(items []*item) []*item {
 // answerAside refuses the items that setAside kept out of log entry p, using the entry's timestamp, as if they had
 // been in it. Items for which capacity remains are requeued and logged.
 func (t *term) answerAside(p *proposal) {
-	for _, it := range t.refuseLate(t.aside, func() (admission.Instant, admission.Wall) { return t.at(p.sealed) }) {
+	at, w := t.at(p.sealed)
+	for _, it := range t.refuseLate(t.aside, at, w) {
 		it.refusable = nil
 		it.call.unseal()
 		t.queue.putBack(it)

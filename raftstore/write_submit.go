@@ -47,12 +47,12 @@ func (s *Store) Submit(ctx context.Context, subs ...*Submission) {
 
 // begin completes the submissions that need no log entry, and returns the calls for the others.
 func (t *term) begin(ctx context.Context, subs []*Submission) []*call {
-	arrived, _ := t.now()
+	arrived, w := t.now()
 	for _, sub := range subs {
 		sub.arrived = arrived
 		t.s.shorten(sub.Request, sub.Deadline)
 	}
-	t.refuse(t.now, len(subs), func(i int) Request { return subs[i].Request }, func(i int, a Answer) { subs[i].own[0] = a })
+	t.refuse(arrived, w, len(subs), func(i int) Request { return subs[i].Request }, func(i int, a Answer) { subs[i].own[0] = a })
 	calls := make([]*call, 0, len(subs))
 	for _, sub := range subs {
 		if isUpgrade(sub.Request) {

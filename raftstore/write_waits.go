@@ -136,7 +136,7 @@ func (ws *waits) close(why error, definite bool) {
 
 // endWaits responds to the open calls of the waiters that a log entry granted or shed. The caller
 // must hold the state's read lock.
-func (t *term) endWaits(st *admission.State, e admission.Entry) {
+func (t *term) endWaits(st *admission.State, reports *admission.Reporter, e admission.Entry) {
 	at, _ := st.Now()
 	for i, end := range st.Ended() {
 		items, since := t.waits.decided(end.Waiter)
@@ -146,8 +146,7 @@ func (t *term) endWaits(st *admission.State, e admission.Entry) {
 				Result: end.Result, NextDueIn: admission.Absent, Place: Place{e.Index, i, true}, Waited: t.s.clk.Now().Since(since),
 			}
 			a.setLimits(st, at, it.limitsOf)
-			q := admission.SheddingQuery{Pool: end.Pool, Tenant: end.Tenant}
-			a.Shedding = buildShedding(st, at, e.W, q, t.sheds)
+			a.Shedding = reports.Shedding(admission.SheddingQuery{Pool: end.Pool, Tenant: end.Tenant})
 			it.call.finish()
 		}
 	}

@@ -71,7 +71,7 @@ func (c Checker) chars(field, v string, limit int, allowed func(rune) bool, punc
 		return ""
 	}
 	for _, r := range v {
-		if !allowed(r) && !contains(punctuation, r) {
+		if !isAlphanumeric(r) && !allowed(r) && !contains(punctuation, r) {
 			letters := "letters"
 			if admission.IsIDRune(r) && r > unicode.MaxASCII {
 				letters = "ASCII letters"

@@ -195,30 +195,29 @@ var LeaseResults = map[admission.LeaseResult]admitv1.LeaseResult{
 }
 
 func WriteNextDue(a raftstore.Answer, r *admission.NextDueResult) *admitv1.NextDueResponse {
-	out := &admitv1.NextDueResponse{
+	return &admitv1.NextDueResponse{
 		Shedding:  ShowShedding(a.Shedding),
 		NextDueIn: Given(a.NextDueIn),
 		Replayed:  r.Replayed,
 		Decided:   WritePlace(a.Place),
-	}
-	for _, c := range r.Claims {
-		permit := writePermit(c.Permit)
-		setWaited(permit, a.Elapsed)
-		out.Claims = append(out.Claims, &admitv1.Claim{
-			Permit:   permit,
-			Key:      c.Key,
-			Category: c.Category,
-			Route:    c.Route,
-			Group:    c.Group,
-			DueAt:    writeWall(c.DueAt),
-			Attempt:  c.Attempt,
-			CatchUp:  c.CatchUp,
-			Batch:    c.Batch,
-			Cost:     c.Cost,
-			Costs:    c.Costs.Map(),
+		Claims: writeList(r.Claims, func(out *admitv1.Claim, c *admission.Claim) *admitv1.Claim {
+			*out = admitv1.Claim{
+				Permit:   writePermit(c.Permit),
+				Key:      c.Key,
+				Category: c.Category,
+				Route:    c.Route,
+				Group:    c.Group,
+				DueAt:    writeWall(c.DueAt),
+				Attempt:  c.Attempt,
+				CatchUp:  c.CatchUp,
+				Batch:    c.Batch,
+				Cost:     c.Cost,
+				Costs:    c.Costs.Map(),
 
-			StatedMaxAttempts: c.StatedMaxAttempts,
-		})
+				StatedMaxAttempts: c.StatedMaxAttempts,
+			}
+			setWaited(out.Permit, a.Elapsed)
+			return out
+		}),
 	}
-	return out
 }

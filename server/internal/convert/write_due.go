@@ -18,12 +18,14 @@ func WriteSchedule(a raftstore.Answer, r *admission.ScheduleResult) *admitv1.Sch
 	for _, p := range a.Parts {
 		out.Decided = append(out.Decided, WritePlace(p))
 	}
+	out.Results = writeList(r.Jobs, func(row *admitv1.ScheduleResult, e *admission.ScheduledJob) *admitv1.ScheduleResult {
+		*row = admitv1.ScheduleResult{Status: scheduleStatuses[e.Status], Reason: Reasons[e.Reason], Replayed: e.Replayed, Dead: e.Dead(), StopsOrder: e.StopsOrder()}
+		return row
+	})
 	for i, e := range r.Jobs {
-		row := &admitv1.ScheduleResult{Status: scheduleStatuses[e.Status], Reason: Reasons[e.Reason], Replayed: e.Replayed, Dead: e.Dead(), StopsOrder: e.StopsOrder()}
 		if e.Err != nil {
-			row.Error = ItemError(e.Err, "entries", i)
+			out.Results[i].Error = ItemError(e.Err, "entries", i)
 		}
-		out.Results = append(out.Results, row)
 	}
 	return out
 }

@@ -1,7 +1,6 @@
 package convert
 
 import (
-	"slices"
 	"sync/atomic"
 	"time"
 
@@ -75,37 +74,45 @@ func WriteShedding(s *admission.Shedding) *admitv1.Shedding {
 	if s == nil {
 		return nil
 	}
-	out := &admitv1.Shedding{
+	return &admitv1.Shedding{
 		ClusterTime:    durationpb.New(time.Duration(s.At)),
 		LogIndex:       s.Index,
 		PolicyRevision: s.Revision,
+		Lanes:          writeList(s.Lanes, writeLane),
+		Held:           writeList(s.Held, writeHeldRow),
 		Totals:         writeTotals(s.Totals),
 		More:           s.More,
 	}
-	for _, l := range s.Lanes {
-		out.Lanes = append(out.Lanes, &admitv1.LaneState{
-			Lane: l.Lane, Depth: l.Depth, OldestAge: OldestAge(l), Yielding: l.Yielding,
-		})
-	}
-	out.Held = slices.Grow(out.Held, len(s.Held))
-	for _, h := range s.Held {
-		out.Held = append(out.Held, WriteHeld(h))
-	}
+}
+
+func writeLane(out *admitv1.LaneState, l *admission.LaneState) *admitv1.LaneState {
+	out.Lane, out.Depth, out.OldestAge, out.Yielding = l.Lane, l.Depth, OldestAge(*l), l.Yielding
 	return out
 }
 
-func WriteHeld(h admission.HeldTenant) *admitv1.HeldTenant {
-	return &admitv1.HeldTenant{
+// heldRow is a HeldTenant with room for its durations.
+type heldRow struct {
+	row                   admitv1.HeldTenant
+	oldestAge, retryAfter durationpb.Duration
+}
+
+func WriteHeld(h admission.HeldTenant) *admitv1.HeldTenant { return writeHeldRow(new(heldRow), &h) }
+
+func writeHeldRow(out *heldRow, h *admission.HeldTenant) *admitv1.HeldTenant {
+	out.row = admitv1.HeldTenant{
 		Tenant:      h.Tenant,
 		Lane:        h.Lane,
 		Category:    h.Category,
 		Reason:      Reasons[h.Reason],
 		Due:         h.Due,
 		Waiting:     h.Waiting,
-		OldestAge:   durationpb.New(h.OldestAge),
-		RetryAfter:  Given(h.RetryAfter),
+		OldestAge:   setDuration(&out.oldestAge, h.OldestAge),
 		PausedGroup: h.PausedGroup,
 	}
+	if h.RetryAfter != admission.Absent {
+		out.row.RetryAfter = setDuration(&out.retryAfter, h.RetryAfter)
+	}
+	return &out.row
 }
 
 // OldestAge returns the age of a lane's oldest item, or nil if the lane has no backlog.
@@ -117,9 +124,8 @@ func OldestAge(l admission.LaneState) *durationpb.Duration {
 }
 
 func writeTotals(totals []admission.HeldTotal) []*admitv1.HeldTotal {
-	out := make([]*admitv1.HeldTotal, 0, len(totals))
-	for _, t := range totals {
-		out = append(out, &admitv1.HeldTotal{Reason: Reasons[t.Reason], Tenants: t.Tenants})
-	}
-	return out
+	return writeList(totals, func(out *admitv1.HeldTotal, t *admission.HeldTotal) *admitv1.HeldTotal {
+		out.Reason, out.Tenants = Reasons[t.Reason], t.Tenants
+		return out
+	})
 }
