@@ -38,7 +38,7 @@ func (t *term) inFlight() bool {
 
 // proposerResponds reports whether t.wake is empty, or the proposer receives from it within Store.stallTick. The
 // queue's length would not show whether it is running: a flood of refused requests keeps the queue full without
-// any commit.
+// any commit. Call it only while no log entry is in flight, because the proposer then ignores t.wake.
 func (t *term) proposerResponds() bool {
 	if len(t.wake) == 0 {
 		return true

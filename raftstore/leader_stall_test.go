@@ -56,7 +56,7 @@ func TestALeaderThatCannotCommitStepsDown(t *testing.T) {
 			old.applyPolicy(testPolicy())
 			resume := sync.OnceFunc(block(old))
 			defer resume()
-			go old.Do(t.Context(), Request{Op: acquireOp("waits")})
+			waiting := old.ask(t.Context(), waitOp("waits", "", 0))
 			c.eventually("another node leads, and the old one is not ready", func() bool {
 				return !old.Ready() && !old.leads() && slices.ContainsFunc(c.nodes, (*node).leads)
 			})
@@ -65,9 +65,32 @@ func TestALeaderThatCannotCommitStepsDown(t *testing.T) {
 				return err == nil
 			})
 			resume()
+			told(t, waiting)
 			old.waitReady()
 			c.agree()
 		})
+	}
+}
+
+func TestCallsDoNotWakeTheProposerWhileAnEntryIsInFlight(t *testing.T) {
+	t.Parallel()
+	n, _ := startMail(t, Config{})
+	term := n.term.Load()
+	n.fsm.mu.RLock() // keeps the next entry from being applied
+	resume := sync.OnceFunc(n.fsm.mu.RUnlock)
+	defer resume()
+	first := n.ask(t.Context(), waitOp("first", "", 0))
+	(&testCluster{t: t}).eventually("an entry is in flight", term.inFlight)
+	queued, err := newCall(t.Context(), []Request{{Op: acquireOp("second")}}, make([]Answer, 1))
+	if err := errors.Join(err, term.submit(queued)); err != nil {
+		t.Fatal(err)
+	}
+	if term.proposerResponds() {
+		t.Error("the call woke the proposer")
+	}
+	resume()
+	if answers, err := queued.wait(); err != nil || !granted(answers[0]) || !granted(told(t, first).answer) {
+		t.Errorf("got %+v, %v; want both calls granted without another wake", answers, err)
 	}
 }
 

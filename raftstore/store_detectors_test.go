@@ -42,6 +42,7 @@ func TestAHungTransferEndsTheStore(t *testing.T) {
 	term := n.term.Load()
 	n.transfers.since = time.Now().Add(-time.Minute)
 	term.returned <- &proposal{err: raft.ErrLeadershipTransferInProgress}
+	term.requestTick() // the proposer takes that for the outcome of its next entry
 	n.waitFailed()
 	if !errors.Is(n.Err(), errTransfer) {
 		t.Errorf("it ended for %v", n.Err())

@@ -37,7 +37,6 @@ func randomID() uint64 {
 // Operations accumulate in the meantime, so log entries grow with the load. A second entry in
 // flight would make them smaller and cost more CPU time per request.
 func (t *term) run(quit <-chan struct{}) {
-	free := true
 	tick := t.s.clk.NewTimer(t.tickIn(clock.Reading{}))
 	defer tick.Stop()
 	var ticked clock.Reading
@@ -45,45 +44,66 @@ func (t *term) run(quit <-chan struct{}) {
 		due := false
 		select {
 		case <-quit:
-			t.waits.close(t.drain(free))
+			t.waits.close(t.drain(true))
 			return
-		case p := <-t.returned:
-			free = true
-			t.conclude(p)
-			t.answerAside(p)
-			t.gather(p.items, t.s.clk.Now().Since(p.sealed)-time.Duration(t.s.fsm.lastApply.Load()))
-			tick.Reset(t.tickIn(ticked))
 		case <-t.wake:
 		case <-tick.C():
 			due = true
 		}
-		if free && t.sealNext() {
-			free = false
-		}
-		if free && t.tickWanted.Swap(false) {
+		sent := t.sendQueued()
+		if !sent && due {
+			if now, wait := t.tickIn(ticked); wait > 0 {
+				tick.Reset(now, wait)
+				continue
+			}
+			ticked, sent = t.s.clk.Now(), true
 			t.send(t.polls.attach(nil, 0))
-			free = false
 		}
-		if !due || !free {
-			continue // the timer is reset when the log entry in flight returns
-		}
-		if now, wait := t.tickIn(ticked); wait > 0 {
-			tick.Reset(now, wait)
+		if !sent {
 			continue
 		}
-		ticked = t.s.clk.Now()
-		t.send(t.polls.attach(nil, 0))
-		free = false
+		if !t.commitAll(quit) {
+			t.waits.close(t.drain(false))
+			return
+		}
+		tick.Reset(t.tickIn(ticked))
 	}
+}
+
+// commitAll waits for the log entry in flight, and proposes further ones until nothing is queued. It returns false, with an
+// entry in flight, if quit is closed first. It does not receive from t.wake while it waits: each call that arrives would
+// wake this goroutine for nothing.
+func (t *term) commitAll(quit <-chan struct{}) bool {
+	for inFlight := true; inFlight; inFlight = t.sendQueued() {
+		select {
+		case <-quit:
+			return false
+		case p := <-t.returned:
+			t.conclude(p)
+			t.answerAside(p)
+			t.gather(p.items, t.s.clk.Now().Since(p.sealed)-time.Duration(t.s.fsm.lastApply.Load()))
+		}
+	}
+	return true
+}
+
+// sendQueued proposes what is queued, or else the tick that requestTick asked for. It reports whether it proposed an entry.
+func (t *term) sendQueued() bool {
+	items, bytes := t.fill()
+	for k, load := range t.queue.loads() {
+		t.s.metrics.depth[k].Set(float64(load))
+	}
+	if len(items) == 0 && !t.tickWanted.Swap(false) {
+		return false
+	}
+	t.send(t.polls.attach(items, bytes))
+	return true
 }
 
 // requestTick has the proposer write a log entry soon.
 func (t *term) requestTick() {
 	t.tickWanted.Store(true)
-	select {
-	case t.wake <- struct{}{}:
-	default:
-	}
+	notify(t.wake)
 }
 
 // never is a timer duration that will not elapse.
@@ -109,19 +129,6 @@ func (t *term) tickIn(last clock.Reading) (now clock.Reading, wait time.Duration
 		wait = max(wait, tickInterval-now.Since(last))
 	}
 	return now, wait
-}
-
-// sealNext proposes what is queued, if anything is.
-func (t *term) sealNext() bool {
-	items, bytes := t.fill()
-	for k, load := range t.queue.loads() {
-		t.s.metrics.depth[k].Set(float64(load))
-	}
-	if len(items) == 0 {
-		return false
-	}
-	t.send(t.polls.attach(items, bytes))
-	return true
 }
 
 // fill returns the items for the next log entry, and their size. It returns none only if the
