@@ -2,6 +2,7 @@ package admission
 
 import (
 	"slices"
+	"strings"
 
 	"github.com/admitd/admit/admission/internal/collection"
 )
@@ -12,6 +13,8 @@ type dueIndex struct {
 	*counters
 	fair *scheduler
 	jobs collection.Tree[jobItem]
+	// lastJob is where Apply last looked in jobs. It usually goes on to write there.
+	lastJob collection.Hint
 	// queued holds the queued jobs by queue and position, and delayed those that wait for a retry.
 	queued, delayed jobTree
 	// dueQueues holds the replicated state of the ready queues: those whose first job is due.
@@ -106,8 +109,8 @@ func jobLess(a, b jobItem) bool {
 	if a.tenant != b.tenant {
 		return a.tenant < b.tenant
 	}
-	if a.key != b.key {
-		return a.key < b.key
+	if order := strings.Compare(a.key, b.key); order != 0 {
+		return order < 0
 	}
 	return a.occurrence < b.occurrence
 }
@@ -130,6 +133,15 @@ func (x *dueIndex) occurrence(t *tenant, key string, occurrence uint64) *dueJob 
 	return found.row
 }
 
+// jobToWrite is occurrence for Apply, which may write the job next. Reads must not call it, because it changes lastJob.
+func (x *dueIndex) jobToWrite(t *tenant, key string, occurrence uint64) *dueJob {
+	if !t.registered() {
+		return nil
+	}
+	found, _ := x.jobs.GetHint(jobItem{tenant: t.num, key: key, occurrence: occurrence}, &x.lastJob)
+	return found.row
+}
+
 // writeJob returns the job for writing, copied first if a snapshot may hold it. The sort keys of a queued job
 // must not change.
 func (x *dueIndex) writeJob(e *dueJob) *dueJob {
@@ -144,7 +156,7 @@ func (x *dueIndex) writeJob(e *dueJob) *dueJob {
 
 // insertJob adds a row that is not in the index.
 func (x *dueIndex) insertJob(e *dueJob) {
-	x.jobs.Load(e.item()) // like Set, but fast for ascending keys, as in a restore
+	x.jobs.SetHint(e.item(), &x.lastJob)
 	f := e.flow()
 	p := f.tenant.pool
 	p.jobs++
@@ -180,7 +192,7 @@ func (s *State) dropJob(e *dueJob) {
 	e.countKeyed(-1)
 	e.countOccurrence(-1)
 	s.due.tally(e, -1, 0)
-	s.due.jobs.Delete(e.item())
+	s.due.jobs.DeleteHint(e.item(), &s.due.lastJob)
 	f := e.flow()
 	p := f.tenant.pool
 	p.jobs--

@@ -17,7 +17,7 @@ type claimEnd struct {
 // finishClaim applies the outcome of a claim that was released or has expired. ended has the attempt's
 // outcome, time and failure code.
 func (s *State) finishClaim(ref permitRef, ended Attempt, how claimEnd) {
-	e, outcome, at := s.due.claimed(ref), ended.Outcome, ended.EndedAt
+	e, outcome, at := s.due.jobToWrite(ref.permit.flow.tenant, ref.job(), ref.occurrence()), ended.Outcome, ended.EndedAt
 	if outcome == OutcomeDone {
 		s.recordFinished(e, finished.Done, ref.permit)
 	}

@@ -33,6 +33,8 @@ type queue struct {
 	// at is its index in route.ready, flow.pausedQueues or flow.parkedQueues while it is ready. sibling is its
 	// index in a heap of its owner.
 	at, sibling int
+	// front and back are where its jobs last left and joined dueIndex.queued.
+	front, back collection.Hint
 }
 
 // queueRow is the replicated state of a ready queue.
@@ -165,12 +167,12 @@ func (x *dueIndex) dropQueue(q *queue) {
 
 // firstIn returns the queue's first job in tree.
 func (q *queue) firstIn(tree jobTree) (queueKey, bool) {
-	return q.firstAfter(tree, place{first: beginning})
+	return q.firstAfter(tree, place{first: beginning}, q.front)
 }
 
 // firstAfter returns the queue's first job in tree at or after a position.
-func (q *queue) firstAfter(tree jobTree, at place) (found queueKey, ok bool) {
-	collection.Ascend(tree, queueKey{queue: q.num, at: at}, func(s queueKey) bool {
+func (q *queue) firstAfter(tree jobTree, at place, near collection.Hint) (found queueKey, ok bool) {
+	collection.AscendNear(tree, queueKey{queue: q.num, at: at}, near, func(s queueKey) bool {
 		found, ok = s, s.queue == q.num
 		return false
 	})
@@ -222,7 +224,7 @@ func (x *dueIndex) link(e *dueJob) {
 		x.delayed.Set(queueKey{q.num, place{e.due, e.seq}, e})
 		return
 	}
-	x.queued.Load(queueKey{q.num, e.place(), e})
+	x.queued.SetHint(queueKey{q.num, e.place(), e}, &q.back)
 	if q.row != nil && e.place().compare(q.row.countedTo) <= 0 {
 		x.countDue(q, 1)
 	}
@@ -250,7 +252,7 @@ func (x *dueIndex) unlink(e *dueJob) {
 		x.delayed.Delete(queueKey{queue: q.num, at: place{e.due, e.seq}})
 		return
 	}
-	x.queued.Delete(queueKey{queue: q.num, at: e.place()})
+	x.queued.DeleteHint(queueKey{queue: q.num, at: e.place()}, &q.front)
 	if q.row != nil && e.place().compare(q.row.countedTo) <= 0 {
 		x.countDue(q, -1)
 	}

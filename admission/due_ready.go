@@ -69,7 +69,7 @@ func (x *dueIndex) nextUncounted(q *queue) queueDue {
 	}
 	after := q.row.countedTo
 	after.seq++
-	first, ok := q.firstAfter(x.queued, after)
+	first, ok := q.firstAfter(x.queued, after, q.back)
 	return x.headDue(q, first, ok)
 }
 
@@ -220,7 +220,7 @@ func (x *dueIndex) countMore(q *queue, budget int) int {
 // countUp counts more jobs of a ready queue as due, no more than most, and returns how many.
 func (x *dueIndex) countUp(q *queue, most int) int {
 	counted, at := 0, q.row.countedTo
-	collection.Ascend(x.queued, queueKey{queue: q.num, at: place{at.first, at.seq + 1}}, func(next queueKey) bool {
+	collection.AscendNear(x.queued, queueKey{queue: q.num, at: place{at.first, at.seq + 1}}, q.back, func(next queueKey) bool {
 		if counted >= most || next.queue != q.num || next.at.first > x.w {
 			return false
 		}

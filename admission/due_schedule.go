@@ -38,7 +38,7 @@ func (s *State) scheduleOne(p *pool, spec *JobSpec) ScheduledJob {
 		return ScheduledJob{Status: ScheduleError, Err: err}
 	}
 	t := p.tenant(spec.Tenant)
-	old := s.due.job(t, spec.Key)
+	old := s.due.jobToWrite(t, spec.Key, 0)
 	if old != nil && old.willRecur() && !spec.recurs() && s.featureLevel.has(keepRecurrence) {
 		return ScheduledJob{Status: ScheduleError, Err: endsRecurrence(spec.Key)}
 	}

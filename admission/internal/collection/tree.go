@@ -12,6 +12,7 @@ import (
 type Tree[T any] interface {
 	Len() int
 	Get(key T) (T, bool)
+	GetHint(key T, hint *Hint) (T, bool)
 	GetAt(rank int) (T, bool)
 	Min() (T, bool)
 	Max() (T, bool)
@@ -20,12 +21,13 @@ type Tree[T any] interface {
 	// Load is Set, but needs no search if the item sorts last.
 	Load(item T) (T, bool)
 	Delete(key T) (T, bool)
+	DeleteHint(key T, hint *Hint) (T, bool)
 	PopMin() (T, bool)
 	PopMax() (T, bool)
 	Items() []T
 }
 
-// Hint remembers where SetHint last wrote, which speeds up writes of neighbouring keys.
+// Hint remembers the path of the last search that used it, which speeds up a search for a neighbouring key. It changes no result.
 type Hint = btree.PathHint
 
 // NewTree returns an empty tree. It has no locks: other goroutines must read a Clone.
@@ -40,6 +42,11 @@ func Scan[T any](tree Tree[T], visit func(T) bool) { tree.(*btree.BTreeG[T]).Sca
 // Ascend is Scan for the items that are not less than from.
 func Ascend[T any](tree Tree[T], from T, visit func(T) bool) {
 	tree.(*btree.BTreeG[T]).Ascend(from, visit)
+}
+
+// AscendNear is Ascend, starting from a hint. Like GetNear, it changes only its copy of the hint.
+func AscendNear[T any](tree Tree[T], from T, hint Hint, visit func(T) bool) {
+	tree.(*btree.BTreeG[T]).AscendHint(from, visit, &hint)
 }
 
 // GetNear is Get, starting from a hint. It changes only its copy of the hint, so readers can run concurrently.
