@@ -68,8 +68,10 @@ func (e *Entry) Value(values []string) (string, error) {
 // Each proxy appends its peer's address, so the last hops items are the operator's load balancers, the one before is
 // the client, and the client wrote the rest. A shorter list has passed fewer load balancers, and starts with the client.
 func Client(list string, hops int) string {
-	items := strings.Split(list, ",")
-	client := strings.TrimSpace(items[max(len(items)-1-hops, 0)])
+	for range min(hops, strings.Count(list, ",")) {
+		list = list[:strings.LastIndexByte(list, ',')]
+	}
+	client := strings.TrimSpace(list[strings.LastIndexByte(list, ',')+1:])
 	if !strings.Contains(client, ":") {
 		return client
 	}

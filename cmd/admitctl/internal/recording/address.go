@@ -58,21 +58,23 @@ func (r *fileReader) doubtAddress(c *choice) {
 	case strings.Contains(col.whole(), ",") && endsWithAddress(col.whole()):
 		r.doubt(c.field + " is read from a list of addresses; state your proxies with " + c.addressFlag(col.name))
 	case col.list != "":
-		r.doubtForwarded(col, c.field+" is the address of the last proxy, and another column has the forwarded ones; state your proxies with ", c.addressFlag)
+		if columns := r.forwardedColumns(col); columns != "" {
+			r.doubt(c.field + " is the address of the last proxy, and another column has the forwarded ones; state your proxies with " + c.addressFlag(columns))
+		}
 	case strings.Contains(col.value, ":") && hasPort(col.value):
 		r.doubt(c.field + " has a port, so each connection counts separately; drop it with --column " + c.field + "=address:" + col.name)
 	}
 }
 
-// doubtForwarded records a warning (see fileReader.doubt) if a column that may hold X-Forwarded-For has an address
-// other than the one in client.
-func (r *fileReader) doubtForwarded(client *column, problem string, fix func(columns string) string) {
+// forwardedColumns returns "OTHER+CLIENT" if another column may hold X-Forwarded-For, and has an address other than the
+// one in client. Otherwise it returns "".
+func (r *fileReader) forwardedColumns(client *column) string {
 	for _, c := range r.table.present {
 		if c.mayForward && strings.ContainsAny(c.value, ".:") && hasOtherAddress(c, client.value) {
-			r.doubt(problem + fix(c.name+"+"+client.name))
-			return
+			return c.name + "+" + client.name
 		}
 	}
+	return ""
 }
 
 // forwardColumn matches the normalized names (see fold) of the columns that may hold X-Forwarded-For.

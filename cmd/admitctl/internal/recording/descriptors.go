@@ -85,8 +85,10 @@ func (r *fileReader) parseEntries() (valid bool) {
 			text = joinLists(c.columns)
 		}
 		if client := c.columns[0]; len(c.columns) == 1 && client.list != "" {
-			r.doubtForwarded(client, f.name+" is the address of the last proxy, and another column has the forwarded ones; if the gateway uses those, write ",
-				func(columns string) string { return f.entry.Key + "=" + addressPrefix + columns + ":HOPS" })
+			if columns := r.forwardedColumns(client); columns != "" {
+				r.doubt(f.name + " is the address of the last proxy, and another column has the forwarded ones; if the gateway uses those, write " +
+					f.entry.Key + "=" + addressPrefix + columns + ":HOPS")
+			}
 		}
 		value, err := f.entry.Value([]string{text})
 		if err != nil && f.entry.IsAddress() {

@@ -91,7 +91,7 @@ func (r *fileReader) skipMessage(line string, scratch *table) error {
 func (r *fileReader) withoutPrefixes(p *prefixes, whole string) (_ string, shared bool) {
 	if r.pattern != nil {
 		p, whole = new(prefixes), trim(whole)
-		if !strings.Contains(whole, " repeated ") {
+		if !mayRepeat(whole) {
 			return whole, false
 		}
 	}

@@ -55,6 +55,10 @@ func (p *prefixes) remove(line string) (_ string, shared bool) {
 	}
 	for {
 		word, rest, _ := strings.Cut(line, " ")
+		stamp := ""
+		if len(word) == len("Jan") {
+			stamp = syslogTime.FindString(line)
+		}
 		switch {
 		case word == "" || word[0] == '{':
 			return trim(line), shared
@@ -69,8 +73,8 @@ func (p *prefixes) remove(line string) (_ string, shared bool) {
 				return trim(cutFileName(p.join(source+stream, text, partial))), true
 			}
 			rest = cutSyslogTag(rest)
-		case len(word) == len("Jan") && syslogTime.MatchString(line):
-			rest = cutSyslogTag(line[len(syslogTime.FindString(line)):])
+		case stamp != "":
+			rest = cutSyslogTag(line[len(stamp):])
 		case strings.HasPrefix(strings.TrimLeft(rest, " "), "|"): // docker compose logs
 			_, rest, _ = strings.Cut(rest, "|")
 		default:

@@ -26,9 +26,12 @@ type repeats struct {
 	host   string
 }
 
+// mayRepeat rules out most lines. It leaves out the word's spaces, because a search stops at each match of its first byte.
+func mayRepeat(line string) bool { return strings.Contains(line, "repeated") }
+
 // cutRepeats returns the message that a line without prefixes stands for, or "" if it has none of its own.
 func cutRepeats(line string) (message string, _ repeats) {
-	if !strings.Contains(line, " repeated ") {
+	if !mayRepeat(line) {
 		return line, repeats{}
 	}
 	if m := repeatsOwn.FindStringSubmatch(line); m != nil {

@@ -80,7 +80,7 @@ func (t *table) enter(name string) *column {
 
 // put sets a cell of the current row. Logs write a missing value as "-".
 func (t *table) put(name, value string) {
-	c := t.column(name)
+	c := t.nextColumn(name)
 	if !c.seen && (c.wanted || (len(t.seen) < maxColumns && len(name) <= maxColumnName)) {
 		c.seen, c.name = true, strings.Clone(name)
 		t.seen = append(t.seen, c)
@@ -90,6 +90,15 @@ func (t *table) put(name, value string) {
 		c.value = ""
 	}
 	t.present = append(t.present, c)
+}
+
+// nextColumn is column for the row's next cell. It first tries the column that an earlier row had in that place, which
+// clearRow leaves behind the end of present.
+func (t *table) nextColumn(name string) *column {
+	if earlier := t.present[len(t.present):cap(t.present)]; len(earlier) > 0 && earlier[0] != nil && earlier[0].name == name {
+		return earlier[0]
+	}
+	return t.column(name)
 }
 
 func (t *table) get(name string) string {
