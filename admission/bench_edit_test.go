@@ -24,6 +24,12 @@ func BenchmarkLongestPoolEdit(b *testing.B) {
 		op    func(i int) Op
 	}{
 		{"idle", 1_000_000, []string{"max_active", "add TENANT bucket", "TENANT kind", "fairness unit"}, func(i int) Op { return &Acquire{Pool: "p", Tenant: planTenant(i), Cost: 1, RateOnly: true} }},
+		{"plans", 200_000, []string{"plan"}, func(i int) Op { // 100,000 tenants, each with a plan and usage
+			if i%2 == 0 {
+				return &PutTenants{Pool: "p", Rows: []TenantPut{{Tenant: TenantPolicy{ID: planTenant(i / 2), Plan: "pro"}}}}
+			}
+			return &Acquire{Pool: "p", Tenant: planTenant(i / 2), Cost: 1, RateOnly: true}
+		}},
 		{"jobs", 200_000, []string{"max_active", "POOL numbers", "defaults", "remove last lane", "yield"}, func(i int) Op {
 			return &Schedule{Pool: "p", Jobs: []JobSpec{{Tenant: planTenant(i), Key: "k", Relative: true}}}
 		}},

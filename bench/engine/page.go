@@ -73,6 +73,7 @@ func writePage(w io.Writer, m host, commit string, rounds int, figures []*figure
 		{"the same pool is removed", "LongestPoolEdit/idle/remove_pool"},
 		{"one of its TENANT buckets changes its kind", "LongestPoolEdit/idle/TENANT_kind"},
 		{"its `fairness.unit` changes", "LongestPoolEdit/idle/fairness_unit"},
+		{"An edit of a plan, with 100,000 tenants that have usage", "LongestPoolEdit/plans/plan"},
 		{"An edit of the tenants' defaults, with 200,000 tenants that have a job", "LongestPoolEdit/jobs/defaults"},
 		{"the same pool loses its last lane", "LongestPoolEdit/jobs/remove_last_lane"},
 		{"the same pool gets its first `yield`", "LongestPoolEdit/jobs/yield"},
