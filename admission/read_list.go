@@ -2,7 +2,6 @@ package admission
 
 import (
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/admitd/admit/admission/internal/collection"
@@ -154,37 +153,6 @@ func (p *poolImage) scanDeadLetters(f *DeadFilter, from jobItem, visit func(*due
 		return true
 	})
 	collection.Ascend(sorted, from, func(i jobItem) bool { return visit(i.row) })
-}
-
-// scanJobs visits the pool's jobs that have a key prefix, from a cursor on, until visit returns false. A non-empty
-// tenant restricts it to that tenant. It seeks past other keys, and past the tenants of other pools.
-func (im *Image) scanJobs(p *poolImage, tenantID, prefix string, from jobItem, visit func(*dueJob) bool) {
-	last := ^uint64(0)
-	if tenantID != "" {
-		t, ok := p.named.Get(&tenant{id: tenantID})
-		if !ok {
-			return
-		}
-		last = t.num
-		if from.tenant < last {
-			from = jobItem{tenant: last}
-		}
-	}
-	for seek := true; seek; {
-		seek = false
-		collection.Ascend(im.jobs, from, func(i jobItem) bool {
-			switch ours := i.row.flow().tenant.pool.num == p.num; {
-			case i.tenant > last:
-			case ours && i.key < prefix:
-				from, seek = jobItem{tenant: i.tenant, key: prefix}, true
-			case !ours || !strings.HasPrefix(i.key, prefix):
-				from, seek = jobItem{tenant: i.tenant + 1}, true
-			default:
-				return visit(i.row)
-			}
-			return false
-		})
-	}
 }
 
 // StopsAtDeadLetter reports whether a pool has stop_at_dead_letter.
