@@ -10,6 +10,7 @@ engine isolation network:
 
 # Only prints.
 sweep:
+	$(MAKE) -C .. sdks
 	go run ./sweep $(ARGS)
 
 regression:

@@ -14,6 +14,8 @@ import (
 
 // fill gives a node n queued jobs, n events, n/2 dead letters, n/2 keys with usage, and n/10 each of tenant overrides
 // and live permits. Half of the jobs are ordered, in one group of the tenant "big". The rest belong to n/10 tenants.
+// There are also n/10 jobs that wait for a retry, two groups of n/20 jobs for each driver, and a backlog in each pool
+// that the drivers work on. In the pool "hosts", every second job is for one host that is at its limit.
 func fill(ctx context.Context, addr string, n int) error {
 	conn, err := system.Dial(addr)
 	if err != nil {
@@ -28,6 +30,21 @@ func fill(ctx context.Context, addr string, n int) error {
 	ordered := func(i int) *admitv1.EntrySpec {
 		return &admitv1.EntrySpec{Tenant: "big", Key: fmt.Sprint("job-", i), Group: "run", LockKey: fmt.Sprint("order-", i), Ordered: true}
 	}
+	owners := append([]string{"admitctl"}, sdks...)
+	grouped := func(i int) *admitv1.EntrySpec {
+		return &admitv1.EntrySpec{Tenant: owners[i/2%len(owners)], Key: fmt.Sprint("job-", i), Group: []string{keptGroup, cancelledGroup}[i%2]}
+	}
+	forHost := func(i int) *admitv1.EntrySpec {
+		e := job(i)
+		e.Keys = map[string]string{"host": fmt.Sprint("h", i%2*i)}
+		return e
+	}
+	inLane := func(i int) *admitv1.EntrySpec {
+		e := job(i)
+		e.Category = []string{"urgent", "bulk"}[i%2]
+		return e
+	}
+	backlog := n/5 + 3*len(sdks)*(repeats(n)+2*workers)
 	schedule := func(pool string) func([]*admitv1.EntrySpec) error {
 		return func(jobs []*admitv1.EntrySpec) error {
 			resp, err := due.Schedule(ctx, &admitv1.ScheduleRequest{Pool: pool, Entries: jobs})
@@ -49,6 +66,12 @@ func fill(ctx context.Context, addr string, n int) error {
 		inBatches(1, job, schedule("small")),
 		inBatches(n/2, job, schedule("dead")),
 		failJobs(ctx, admission, "dead", n/2),
+		inBatches(n/10, job, schedule("retries")),
+		failJobs(ctx, admission, "retries", n/10),
+		inBatches(len(owners)*n/10, grouped, schedule("groups")),
+		inBatches(backlog, job, schedule("plain")),
+		inBatches(backlog, forHost, schedule("hosts")),
+		inBatches(backlog, inLane, schedule("shares")),
 		inBatches(n, func(i int) *admitv1.EventSpec {
 			return &admitv1.EventSpec{Id: fmt.Sprint(i), Type: "order.paid", Tenant: tenant(i)}
 		}, func(events []*admitv1.EventSpec) error {
@@ -72,6 +95,9 @@ func fill(ctx context.Context, addr string, n int) error {
 
 const batch = 1000
 
+// The groups of each driver's tenant.
+const keptGroup, cancelledGroup = "kept", "cancelled"
+
 func inBatches[T any](n int, item func(int) T, send func([]T) error) error {
 	for from := 0; from < n; from += batch {
 		var items []T
@@ -94,7 +120,9 @@ func failJobs(ctx context.Context, api admitv1.AdmissionServiceClient, pool stri
 		}
 		req := &admitv1.BatchReleaseRequest{}
 		for _, c := range resp.GetClaims() {
-			req.Requests = append(req.Requests, &admitv1.ReleaseRequest{Token: c.GetPermit().GetToken(), Outcome: admitv1.Outcome_OUTCOME_FAILED})
+			req.Requests = append(req.Requests, &admitv1.ReleaseRequest{
+				Token: c.GetPermit().GetToken(), Outcome: admitv1.Outcome_OUTCOME_FAILED, FailureCode: "down",
+			})
 		}
 		if _, err := api.BatchRelease(ctx, req); err != nil {
 			return err

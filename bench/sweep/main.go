@@ -1,5 +1,5 @@
-// Command sweep runs admitctl's operations on one node at two sizes, and prints how their CPU time and peak memory
-// grow. It finds the operations that cost more than their result warrants.
+// Command sweep runs operations on one node at two sizes, through HTTP, the SDKs, a sidecar and admitctl, and prints how
+// their CPU time and peak memory grow. It finds the operations that cost more than their result warrants.
 package main
 
 import (
@@ -30,6 +30,7 @@ var policy []byte
 const minSize = 100
 
 func main() {
+	runAsDriver()
 	small := flag.Int("small", 50_000, "the number of jobs at the smaller size")
 	large := flag.Int("large", 500_000, "the number of jobs at the larger size")
 	only := flag.String("only", "", "run only the operations that contain this")
@@ -42,11 +43,23 @@ func main() {
 	}
 }
 
+// runAsDriver does not return if system.Self started this process.
+func runAsDriver() {
+	if len(os.Args) < 3 || os.Args[1] != "serve" {
+		return
+	}
+	if err := drive(os.Args[3:]); err != nil {
+		fmt.Fprintln(os.Stderr, "driver:", err)
+		os.Exit(1)
+	}
+	os.Exit(0)
+}
+
 func sweep(ctx context.Context, out io.Writer, root string, sizes [2]int, only string) error {
 	if sizes[0] < minSize || sizes[1] <= sizes[0] {
 		return fmt.Errorf("-small is %d and -large is %d: use at least %d, and more for -large", sizes[0], sizes[1], minSize)
 	}
-	picked := slices.DeleteFunc(slices.Clone(operations), func(op string) bool { return !strings.Contains(op, only) })
+	picked := slices.DeleteFunc(operations(), func(op operation) bool { return !strings.Contains(op.title, only) })
 	if len(picked) == 0 {
 		return fmt.Errorf("-only is %q: use a part of an operation, such as %q", only, "due list")
 	}
@@ -61,45 +74,51 @@ func sweep(ctx context.Context, out io.Writer, root string, sizes [2]int, only s
 	}
 	var costs [2][]cost
 	for i, size := range sizes {
-		costs[i], err = measureAll(ctx, programs, filepath.Join(dir, fmt.Sprint(size)), size, picked)
+		costs[i], err = measureAll(ctx, programs, filepath.Join(dir, fmt.Sprint(size)), rig{root: root, size: size}, picked)
 		if err != nil {
 			return fmt.Errorf("%d jobs: %w", size, err)
 		}
 	}
-	fmt.Fprintf(out, "%d → %d jobs. Growth is the ratio of the node's and admitctl's CPU time together.\n\n", sizes[0], sizes[1])
-	fmt.Fprintln(out, "| Operation | Growth | Node's CPU, ms | admitctl's CPU, ms | Node's peak, MB | admitctl's peak, MB |\n|---|---|---|---|---|---|")
+	fmt.Fprintf(out, "%d → %d jobs. Growth is the ratio of the node's and the caller's CPU time together. The node's includes the sidecar's.\n\n", sizes[0], sizes[1])
+	fmt.Fprintln(out, "| Operation | Growth | Time, ms | Node's CPU, ms | Caller's CPU, ms | Node's peak, MB | Caller's peak, MB |\n|---|---|---|---|---|---|---|")
 	for i, op := range picked {
 		s, l := costs[0][i], costs[1][i]
-		fmt.Fprintf(out, "| `%s` | %.1f | %d → %d | %d → %d | %d → %d | %d → %d |\n", op, float64(l.nodeCPU+l.ctlCPU)/float64(s.nodeCPU+s.ctlCPU),
-			s.nodeCPU.Milliseconds(), l.nodeCPU.Milliseconds(), s.ctlCPU.Milliseconds(), l.ctlCPU.Milliseconds(),
-			s.nodePeak/1e6, l.nodePeak/1e6, s.ctlPeak/1e6, l.ctlPeak/1e6)
+		fmt.Fprintf(out, "| `%s` | %.1f | %d → %d | %d → %d | %d → %d | %d → %d | %d → %d |\n", op.title,
+			float64(l.nodeCPU+l.callerCPU)/float64(s.nodeCPU+s.callerCPU), s.elapsed.Milliseconds(), l.elapsed.Milliseconds(),
+			s.nodeCPU.Milliseconds(), l.nodeCPU.Milliseconds(), s.callerCPU.Milliseconds(), l.callerCPU.Milliseconds(),
+			s.nodePeak/1e6, l.nodePeak/1e6, s.callerPeak/1e6, l.callerPeak/1e6)
 	}
 	return nil
 }
 
 // cost is what one operation took. The peaks are resident memory in bytes.
 type cost struct {
-	nodeCPU, ctlCPU   time.Duration
-	nodePeak, ctlPeak int64
+	elapsed, nodeCPU, callerCPU time.Duration
+	nodePeak, callerPeak        int64
 }
 
-func measureAll(ctx context.Context, programs admitd.Programs, dir string, size int, picked []string) (costs []cost, err error) {
+func measureAll(ctx context.Context, programs admitd.Programs, dir string, r rig, picked []operation) (costs []cost, err error) {
 	edited := bytes.Replace(policy, []byte("max_active: 50"), []byte("max_active: 51"), 1)
 	if err := errors.Join(os.Mkdir(dir, 0o755), os.WriteFile(filepath.Join(dir, "edited.yaml"), edited, 0o644)); err != nil {
 		return nil, err
 	}
-	node := admitd.New(programs, 1, "").WithPolicy(policy)
-	defer func() { err = errors.Join(err, node.Stop()) }()
-	if err := node.Start(ctx, dir); err != nil {
+	r.node = admitd.New(programs, 1, "").WithPolicy(policy)
+	r.sidecar = admitd.NewSidecar(r.node)
+	defer func() { err = errors.Join(err, r.sidecar.Stop(), r.node.Stop()) }()
+	if err := r.node.Start(ctx, dir); err != nil {
 		return nil, err
 	}
-	if err := fill(ctx, node.Target(), size); err != nil {
+	if err := errors.Join(r.sidecar.Start(ctx, dir), fill(ctx, r.node.Target(), r.size)); err != nil {
 		return nil, err
 	}
 	for _, op := range picked {
-		c, err := measure(node.Processes(), node.Admitctl(ctx, strings.Fields(op)...))
+		cmd, err := op.command(ctx, &r)
 		if err != nil {
-			return nil, fmt.Errorf("%s: %w", op, err)
+			return nil, err
+		}
+		c, err := measure(slices.Concat(r.node.Processes(), r.sidecar.Processes()), cmd)
+		if err != nil {
+			return nil, fmt.Errorf("%s: %w", op.title, err)
 		}
 		costs = append(costs, c)
 	}
@@ -115,14 +134,16 @@ func measure(node []int, cmd *exec.Cmd) (cost, error) {
 	}
 	var stderr bytes.Buffer
 	cmd.Stderr = &stderr
+	began := time.Now()
 	if err := cmd.Run(); err != nil {
 		return cost{}, fmt.Errorf("%w: %s", err, &stderr)
 	}
+	elapsed := time.Since(began)
 	after, cpuErr := machine.Used(node)
 	peak, peakErr := machine.PeakResident(node)
-	ctl := cmd.ProcessState
+	caller := cmd.ProcessState
 	return cost{
-		nodeCPU: after - before, ctlCPU: ctl.UserTime() + ctl.SystemTime(),
-		nodePeak: peak, ctlPeak: ctl.SysUsage().(*syscall.Rusage).Maxrss << 10,
+		elapsed: elapsed, nodeCPU: after - before, callerCPU: caller.UserTime() + caller.SystemTime(),
+		nodePeak: peak, callerPeak: caller.SysUsage().(*syscall.Rusage).Maxrss << 10,
 	}, errors.Join(cpuErr, peakErr)
 }

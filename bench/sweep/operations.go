@@ -1,7 +1,120 @@
 package main
 
-// operations are admitctl's arguments, in the order in which they run. fill describes the data that they find.
-var operations = []string{
+import (
+	"context"
+	"fmt"
+	"os/exec"
+	"path/filepath"
+	"strings"
+
+	"github.com/admitd/admit/bench/admitd"
+	"github.com/admitd/admit/bench/system"
+)
+
+// operation is one row of the sweep: a process that calls the node.
+type operation struct {
+	title   string
+	command func(context.Context, *rig) (*exec.Cmd, error)
+}
+
+// rig is a filled node, with a sidecar.
+type rig struct {
+	root    string
+	size    int
+	node    *admitd.Admit
+	sidecar *admitd.Sidecar
+}
+
+// operations returns all operations, in the order in which they run. fill describes the data that they find.
+func operations() (all []operation) {
+	for _, call := range httpCalls {
+		all = append(all, operation{fmt.Sprintf("HTTP: %s, %d times", call.title, call.times), call.command})
+	}
+	for _, f := range sdkFeatures {
+		for _, sdk := range sdks {
+			if sdk != throughSidecar || !f.needsNode {
+				all = append(all, operation{sdk + ": " + f.title, f.through(sdk)})
+			}
+		}
+	}
+	for _, args := range admitctlCommands {
+		all = append(all, operation{"admitctl " + args, func(ctx context.Context, r *rig) (*exec.Cmd, error) {
+			return r.node.Admitctl(ctx, strings.Fields(args)...), nil
+		}})
+	}
+	return all
+}
+
+// httpCall is repeated on one connection, because the kernel counts CPU time in steps of 10 ms.
+type httpCall struct {
+	title, path, body string
+	times             int
+}
+
+var httpCalls = []httpCall{
+	{"metrics", "metrics", "", 10},
+	{"QueueHealth", "api/admit.v1.StatusService/QueueHealth", `{}`, 10},
+	{"ListGroups", "api/admit.v1.DueWorkService/ListGroups", `{"pool": "jobs", "tenant": "big"}`, 200},
+	{"Acquire", "api/admit.v1.AdmissionService/Acquire", `{"pool": "api", "tenant": "t8", "rateOnly": true, "keys": {"user": "u8"}}`, 200},
+	{"Acquire with earlier_grants", "api/admit.v1.AdmissionService/Acquire",
+		`{"pool": "api", "tenant": "t8", "rateOnly": true, "keys": {"user": "u8"}, "earlierGrants": [{"rateOnly": true}]}`, 200},
+}
+
+func (c httpCall) command(ctx context.Context, r *rig) (*exec.Cmd, error) {
+	args := []string{"--fail", "--fail-early", "--silent", "--show-error", fmt.Sprintf("http://%s/%s#[1-%d]", r.node.Web(), c.path, c.times)}
+	if c.body != "" {
+		args = append(args, "--json", c.body)
+	}
+	return exec.CommandContext(ctx, "curl", args...), nil
+}
+
+const throughSidecar = "sidecar"
+
+// sdks name the drivers, and the tenants that they work on. The sidecar's is the Go driver.
+var sdks = []string{"go", "python", "typescript", throughSidecar}
+
+// sdkFeature is a feature that every driver has; see driver.go.
+type sdkFeature struct {
+	title, name, pool string
+	// needsNode means that a sidecar does not pass it on.
+	needsNode bool
+}
+
+var sdkFeatures = []sdkFeature{
+	{title: "group progress, repeated", name: "progress", pool: "groups"},
+	{title: "list a group", name: "list", pool: "groups"},
+	{title: "pause and resume a group", name: "pause", pool: "groups", needsNode: true},
+	{title: "cancel a group", name: "cancel", pool: "groups"},
+	{title: "delete a tenant", name: "delete", pool: "groups", needsNode: true},
+	{title: "finish jobs", name: "finish", pool: "plain"},
+	{title: "snooze jobs", name: "snooze", pool: "plain"},
+	{title: "set jobs' next run", name: "next-run", pool: "plain"},
+	{title: "finish jobs with all_tenants", name: "finish", pool: "hosts"},
+	{title: "finish jobs with min_share", name: "finish", pool: "shares"},
+}
+
+// repeats is how many jobs a driver handles, or how often it repeats a read. It is the same at both default sizes.
+func repeats(size int) int { return min(size/25, 2000) }
+
+func (f sdkFeature) through(sdk string) func(context.Context, *rig) (*exec.Cmd, error) {
+	return func(ctx context.Context, r *rig) (*exec.Cmd, error) {
+		args := []string{r.node.Target(), f.name, f.pool, sdk, fmt.Sprint(repeats(r.size))}
+		script := func(program, file string) (*exec.Cmd, error) {
+			return exec.CommandContext(ctx, program, append([]string{filepath.Join(r.root, "bench/sweep", file)}, args...)...), nil
+		}
+		switch sdk {
+		case "python":
+			return script(filepath.Join(r.root, "client/python/.venv/bin/python"), "driver.py")
+		case "typescript":
+			return script("node", "driver.mjs")
+		case throughSidecar:
+			args[0] = r.sidecar.Target()
+		}
+		return system.Self(driverName, args...)
+	}
+}
+
+var admitctlCommands = []string{
 	"health",
 	"top --once",
 	"top jobs --once",
@@ -9,16 +122,25 @@ var operations = []string{
 	"shed jobs --all",
 	"explain jobs --tenant big",
 	"explain api --tenant t7 --keys user=u7",
+	"explain dead --tenant t7 --key job-7",
+	"explain hosts --tenant t0",
+	"explain shares --tenant t7",
+	"shed hosts",
+	"top retries --once",
 	"acquire jobs --tenant t7 --ttl 1s",
 
 	"due get jobs --tenant big --key job-0",
 	"due list small",
 	"due list jobs",
 	"due list jobs --tenant t7",
+	"due list jobs --tenant big --group run",
+	"due list retries --failure-code down",
 	"due list jobs --limit 0",
 	"due list jobs --limit 0 -o json",
 	"due finished dead --limit 0",
 	"due cancel jobs --all --tenant big --dry-run",
+	"group progress jobs big",
+	"tenant delete --all-pools big --dry-run",
 	"dead list jobs",
 	"dead list dead --key job-7",
 	"dead list dead --limit 0",
@@ -52,4 +174,6 @@ var operations = []string{
 	"dead redrive dead --tenant t7",
 	"dead purge dead --all",
 	"due cancel jobs --all --tenant big",
+	"tenant delete --all-pools t7",
+	"tenant delete groups admitctl",
 }

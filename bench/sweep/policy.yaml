@@ -3,6 +3,17 @@ pools:
 - {name: jobs, limits: *limits, max_active: 1000, lanes: [{name: high}, {name: low}]}
 - {name: small}
 - {name: dead, limits: *limits, retry: {max_attempts: 1}}
+- {name: retries, limits: *limits, retry: {base: 1h, max: 1h}}
+- {name: groups}
+- {name: plain, limits: *limits}
+- name: hosts
+  limits: *limits
+  buckets: [{name: host, scope: KEY, key: host, all_tenants: true, capacity: 10, refill: 10, period: 1s}]
+- name: shares
+  limits: *limits
+  max_active: 32
+  lanes: [{name: urgent}, {name: bulk, min_share: 30, leave_slots: 0}]
+  categories: {urgent: urgent, bulk: bulk}
 - {name: events, limits: *limits, events: {max_count: 1000000}}
 - {name: held, limits: *limits}
 - name: api

@@ -26,7 +26,7 @@ lint: build
 	node_modules/.bin/tsc --ignoreConfig --noEmit --strict --skipLibCheck --module nodenext --target es2025 test/types.mts
 	node_modules/.bin/tsc --project ../../examples
 	cd ../../examples && "$(CURDIR)/node_modules/.bin/eslint" --config "$(CURDIR)/eslint.config.mjs" .
-	cd ../../bench/web/typescript && "$(CURDIR)/node_modules/.bin/eslint" --config "$(CURDIR)/eslint.config.mjs" .
+	cd ../../bench && "$(CURDIR)/node_modules/.bin/eslint" --config "$(CURDIR)/eslint.config.mjs" web/typescript sweep
 	cd ../.. && "$(CURDIR)/node_modules/.bin/eslint" --config "$(CURDIR)/eslint.page.mjs" internal/webui/assets cmd/admitctl/internal/simulate/htmlreport
 
 # The tests mostly wait, so JOBS files run at once. SHORT=1 leaves out the tests that are marked as slow.
