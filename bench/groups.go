@@ -31,6 +31,7 @@ func groups(ctx context.Context, root, dir string, round, sustain time.Duration,
 	admit := func(nodes int) *admitd.Admit { return admitd.New(programs, nodes, admitd.Commit(ctx, root)) }
 	return []run.Group{
 		echoGroup(admit(3)),
+		callStylesGroup(admit(3)),
 		etcdGroup(admit(3)),
 		slowDisksGroup(admit(3)),
 		slowLeaderGroup(admit(3)),
@@ -87,6 +88,25 @@ func echoGroup(a *admitd.Admit) run.Group {
 			row("tokens-256", "256 callers", tokens, 256, calls.Tokens),
 			row("batch-16x64", "16 callers with 64 requests per call", "BatchAcquire, BatchRelease", 16, inBatches),
 		},
+		Check: a.Check,
+	}
+}
+
+func callStylesGroup(a *admitd.Admit) run.Group {
+	const inFlight, batch = 256, 64
+	unary := run.Side{System: a, Does: permits, Open: calls.Permits(a.Target)}
+	return run.Group{
+		ID: "styles", Title: "Unary calls, batches and a session",
+		Text: "The same three nodes get the same requests from generated Go stubs, with 256 in flight. A session carries all\n" +
+			"of them on one stream, and batches carry 64 in each of four calls.",
+		Systems: []system.System{a},
+		Rows: []run.Row{{
+			ID: "session", Title: "a session", Callers: inFlight, Peer: unary,
+			Admit: run.Side{System: a, Does: "Session: " + permits, Open: calls.SessionPermits(a.Target)},
+		}, {
+			ID: "batches", Title: "batches", Callers: inFlight, Peer: unary,
+			Admit: run.Side{System: a, Does: "BatchAcquire, BatchRelease", Open: calls.PermitBatches(a.Target, batch), Callers: inFlight / batch},
+		}},
 		Check: a.Check,
 	}
 }

@@ -88,17 +88,20 @@ func redisGroup(a *admitd.Admit) run.Group {
 }
 
 func singleRedisGroup(a *admitd.Admit) run.Group {
-	r := redis.New(0)
+	r, e := redis.New(0), bareEcho(a)
 	alone := run.Row{
 		ID: "redis-alone-256", Title: "256 callers", Callers: 256,
 		Admit: run.Side{System: a, Does: tokens, Open: calls.Tokens(a.Target)},
 		Peer:  run.Side{System: r, Does: "Lua bucket", Open: r.Tokens(1)},
 	}
+	echoed := alone
+	echoed.ID, echoed.Admit = "redis-alone-echo", run.Side{System: e, Does: tokens, Open: calls.Tokens(e.Target)}
 	return run.Group{
 		ID: "redis-alone", Title: "Single-node Redis",
-		Text:    redisText + "Both systems run on one node.",
-		Systems: []system.System{a, r},
-		Rows: []run.Row{alone, withTake(alone, a), {
+		Text: redisText + "Both systems run on one node. The [echo server](#grpc-overhead) decides nothing and writes nothing to disk, so its row\n" +
+			"shows the most that unary calls can reach.",
+		Systems: []system.System{a, r, e},
+		Rows: []run.Row{echoed, alone, withTake(alone, a), {
 			ID: "redis-alone-16x64", Title: "16 callers with 64 requests per call", Callers: 16,
 			Admit: run.Side{System: a, Does: batches, Open: calls.TokenBatches(a.Target, 64)},
 			Peer:  run.Side{System: r, Does: "Lua bucket, pipeline of 64", Open: r.Tokens(64)},

@@ -34,8 +34,6 @@ func sidecarGroup(a *admitd.Admit) run.Group {
 		return row(fmt.Sprint("lent-", callers), title, tokens, callers, calls.LentTokens)
 	}
 	coalesced := row("coalesced-256", "256 callers", permits, 256, calls.Permits)
-	byClient := row("coalesced-256-client", "256 callers on one session, without a sidecar", permits, 256, calls.Permits)
-	byClient.Admit = run.Side{System: a, Does: "Session: " + permits, Open: calls.SessionPermits(a.Target)}
 	inBatches := func(at calls.Target) system.Open { return calls.LentTokenBatches(at, 64) }
 	return run.Group{
 		ID: "sidecar", Title: "Sidecar",
@@ -47,7 +45,7 @@ func sidecarGroup(a *admitd.Admit) run.Group {
 			lent(64, "64 callers"), onSession(lent(64, "64 callers"), calls.LentSessionTokens),
 			lent(256, "256 callers"), onSession(lent(256, "256 callers"), calls.LentSessionTokens),
 			row("lent-batch", "16 callers with 64 requests per call", "rate-only BatchAcquire", 16, inBatches),
-			coalesced, onSession(coalesced, calls.SessionPermits), byClient,
+			coalesced, onSession(coalesced, calls.SessionPermits),
 		},
 		Measure: func(ctx context.Context, p *run.Plan) ([]result.Fact, []result.Check, error) {
 			return lentWaits(ctx, p, s, e)

@@ -43,6 +43,8 @@ type Side struct {
 	System system.System
 	Does   string
 	Open   system.Open
+	// Callers replaces Row.Callers, unless it is 0.
+	Callers int
 	// Before is run before each round, where it is set, and not measured.
 	Before func(context.Context) error
 }

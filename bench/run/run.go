@@ -3,6 +3,7 @@
 package run
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -125,15 +126,15 @@ func (p *Plan) row(ctx context.Context, r Row) (result.Row, error) {
 	res := result.Row{ID: r.ID, Title: r.Title, CompareLatency: r.CompareLatency}
 	sides := []*turn{{Side: r.Admit, res: &res.Admit}, {Side: r.Peer, res: &res.Peer}}
 	for _, t := range sides {
-		t.res.System, t.res.Does = t.System.Name(), t.Does
-		closed := load.Closed{Callers: r.Callers, For: min(p.For, time.Second)}
-		if _, err := t.measure(ctx, r.Callers, closed); err != nil {
+		t.res.System, t.res.Does, t.Callers = t.System.Name(), t.Does, cmp.Or(t.Callers, r.Callers)
+		closed := load.Closed{Callers: t.Callers, For: min(p.For, time.Second)}
+		if _, err := t.measure(ctx, t.Callers, closed); err != nil {
 			return res, err // the round to get warm
 		}
 	}
 	for round := range p.Rounds {
 		for _, t := range order(sides, round) {
-			s, err := t.measure(ctx, r.Callers, load.Closed{Callers: r.Callers, For: p.For})
+			s, err := t.measure(ctx, t.Callers, load.Closed{Callers: t.Callers, For: p.For})
 			if err != nil {
 				return res, err
 			}
