@@ -18,6 +18,7 @@ var templates embed.FS
 // targets maps each page, from the repository's root, to the template of its part named "figures".
 var targets = map[string]string{
 	"README.md":                    "readme.tmpl",
+	"docs/guides/grpc.md":          "grpc.tmpl",
 	"docs/operate/sizing.md":       "sizing.tmpl",
 	"docs/reference/benchmarks.md": "reference.tmpl",
 }

@@ -30,19 +30,34 @@ func (p page) Machine(heading string) (string, error) {
 // Row returns the medians, by column, of a section's one table row that has all these cells.
 // A row includes the line after it if that starts with an empty cell, as the other system's does.
 func (p page) Row(heading string, cells ...string) (map[string]string, error) {
-	var found []map[string]string
-	for table := range strings.SplitSeq(strings.ReplaceAll(p.section(heading), "|\n| |", "|"), "\n\n") {
+	header, line, err := p.find(heading, cells)
+	return medians(header, line), err
+}
+
+// Peer is Row for the other system's line.
+func (p page) Peer(heading string, cells ...string) (map[string]string, error) {
+	header, line, err := p.find(heading, cells)
+	_, line, _ = strings.Cut(line, peerLine)
+	return medians(header, "| |"+line), err
+}
+
+// peerLine stands for the start of the other system's line, once that has been joined to its row.
+const peerLine = "\t"
+
+func (p page) find(heading string, cells []string) (header, row string, _ error) {
+	found := 0
+	for table := range strings.SplitSeq(strings.ReplaceAll(p.section(heading), "|\n| |", "|"+peerLine), "\n\n") {
 		lines := strings.Split(strings.TrimSpace(table), "\n")
 		for _, line := range lines[1:] {
 			if !slices.ContainsFunc(cells, func(c string) bool { return !strings.Contains(line, "| "+c+" |") }) {
-				found = append(found, medians(lines[0], line))
+				header, row, found = lines[0], line, found+1
 			}
 		}
 	}
-	if len(found) != 1 {
-		return nil, fmt.Errorf("section %q has %d rows with the cells %q; name exactly one", heading, len(found), cells)
+	if found != 1 {
+		return "", "", fmt.Errorf("section %q has %d rows with the cells %q; name exactly one", heading, found, cells)
 	}
-	return found[0], nil
+	return header, row, nil
 }
 
 func medians(header, line string) map[string]string {
