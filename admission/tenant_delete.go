@@ -170,12 +170,12 @@ func (s *State) stepDeletions() {
 			}
 		}
 	}
+	finished := map[*TenantDeletion]bool{} // they stay in their lists for now, which canStep searches
 	for _, p := range s.pools.list {
 		for i := range p.deletions {
 			if d := &p.deletions[i]; d.Stopped && s.canStep(p, d) && budget.Spend(passCost) {
-				if x := (&deleter{s, p, d, &budget}); x.pass() && x.nothingLeft() {
-					d.Tenant = ""
-				}
+				x := &deleter{s, p, d, &budget}
+				finished[d] = x.pass() && x.nothingLeft()
 			}
 		}
 	}
@@ -183,7 +183,14 @@ func (s *State) stepDeletions() {
 		d.Stopped = true
 	}
 	for _, p := range s.pools.list {
-		p.deletions = slices.DeleteFunc(p.deletions, func(d TenantDeletion) bool { return d.Tenant == "" })
+		kept := p.deletions[:0]
+		for i := range p.deletions {
+			if !finished[&p.deletions[i]] {
+				kept = append(kept, p.deletions[i])
+			}
+		}
+		clear(p.deletions[len(kept):])
+		p.deletions = kept
 	}
 }
 

@@ -220,7 +220,7 @@ func TestEveryTableIsDeleted(t *testing.T) {
 func TestDeletionFromAllPoolsWaitsForEveryPool(t *testing.T) {
 	s := tellWithNoisyPool(t, PoolPolicy{PermitTTL: time.Hour}, PoolPolicy{})
 	running := s.acquire(&Acquire{Pool: "p", Tenant: "acme", Cost: 1}).Permit.Token
-	s.do(&DeleteTenant{Tenant: "acme"})
+	s.do(&DeleteTenant{Tenant: "acme"}, &DeleteTenant{Tenant: "globex"}) // another deletion ends first, beside it
 	wait := func() {
 		for range 10 {
 			s.wait(time.Second)
