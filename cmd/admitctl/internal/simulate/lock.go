@@ -58,5 +58,12 @@ func (j *job) holdLock(n int64) {
 // mayWaitForLock reports whether the job's lock is in use, or may be kept for an earlier job or another stream's.
 func (j *job) mayWaitForLock() bool {
 	k := j.lock
-	return k != nil && (k.held > 0 || k.jobs.Front() != j.inLock || k.sources[j.source] < k.jobs.Len())
+	return k != nil && (k.held > 0 || k.jobs.Front() != j.inLock || k.sources[j.source] < k.jobs.Len() || j.stoppedByDeadLetter())
+}
+
+// stoppedByDeadLetter asks the engine, because a dead letter has left lock.jobs.
+func (j *job) stoppedByDeadLetter() bool {
+	l := j.source.lane.ledger
+	row, _ := l.run.state.GetJob(l.name, j.source.want.tenant.id, j.key)
+	return row.StoppedBy != ""
 }

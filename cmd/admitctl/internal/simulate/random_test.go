@@ -23,9 +23,13 @@ func TestRandomPolicies(t *testing.T) {
 	mark.Slow(t, "simulates long workloads")
 	t.Parallel()
 	checked := map[string]int{}
+	seeds := []uint64{248} // a dead letter stops an entitled tenant's ordered jobs
 	for i := range uint64(*randomCases) {
-		t.Run(fmt.Sprint(*firstSeed+i), func(t *testing.T) {
-			g := generator{Rand: newRand(*firstSeed+i, "case")}
+		seeds = append(seeds, *firstSeed+i)
+	}
+	for _, seed := range seeds {
+		t.Run(fmt.Sprint(seed), func(t *testing.T) {
+			g := generator{Rand: newRand(seed, "case")}
 			policy := g.policy()
 			workload := g.workload()
 			defer func() {
