@@ -7,6 +7,8 @@ import (
 	"io"
 
 	"github.com/spf13/cobra"
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
 
 	"github.com/admitd/admit/client"
 	"github.com/admitd/admit/cmd/admitctl/internal/cli"
@@ -57,6 +59,9 @@ func (a *app) addKeyFlags(resume *cobra.Command) {
 			return &cli.UsageError{Problem: `expected --key with --tenant; a TENANT bucket resumes with "admitctl tenant resume"`}
 		}
 		resp, err := c.Policy().Resume(ctx, &admitv1.ResumeRequest{Pool: args[0], Target: &admitv1.ResumeRequest_Key{Key: key}})
+		if key.Tenant == "" && status.Code(err) == codes.InvalidArgument { // only the node knows whether the bucket needs one
+			return &cli.UsageError{Problem: "--tenant: " + status.Convert(err).Message()}
+		}
 		if err != nil {
 			return err
 		}
