@@ -35,8 +35,6 @@ func (t Token) String() string {
 	return base64.RawURLEncoding.EncodeToString(b[:])
 }
 
-var tokenEncoding = base64.RawURLEncoding.Strict()
-
 var errToken = errors.New("not a permit's token")
 
 // ParseToken parses the form that Token.String returns.
@@ -44,7 +42,7 @@ func ParseToken(s string) (Token, error) {
 	if len(s) != base64.RawURLEncoding.EncodedLen(tokenBytes) {
 		return Token{}, errToken
 	}
-	b, err := tokenEncoding.DecodeString(s)
+	b, err := base64.RawURLEncoding.Strict().DecodeString(s)
 	if err != nil || len(b) != tokenBytes || b[0] != tokenVersion { // the decoder skips line breaks
 		return Token{}, errToken
 	}
