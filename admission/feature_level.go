@@ -158,6 +158,7 @@ var ruleLevels = [ruleCount]FeatureLevel{
 	prepaidCharges:        Level10,
 	missedKeepsLock:       Level10,
 	recordDelays:          Level10,
+	failuresKeepTurn:      Level10,
 }
 
 // has reports whether a rule applies at this level.

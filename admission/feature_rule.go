@@ -308,6 +308,8 @@ const (
 	// recordDelays: a job counts all the 429s of its run. Its finished record keeps them, its last failure code and its
 	// lane, and Unschedule reports how a finished job ended.
 	recordDelays
+	// failuresKeepTurn: with UnitCost, only work that is done, or held no slot, gets a refund of its fair-queue tag.
+	failuresKeepTurn
 
 	ruleCount
 )

@@ -27,11 +27,7 @@ func (s *State) settle(ref permitRef, op *Release) (ignored bool) {
 // settleCost corrects the estimates in the COST buckets that charged them. It reports whether the release
 // named a meter that neither those buckets nor the usage ledger have.
 func (s *State) settleCost(p *permitRow, op *Release) (ignored bool) {
-	if op.ActualCost != Absent {
-		s.fair.billCost(p, op.ActualCost)
-	} else if op.Outcome == OutcomeNotStarted && s.spentOnlyReported(p, op) {
-		s.fair.billCost(p, 0)
-	}
+	s.fair.billCost(p, s.fairCost(p, op))
 	var settled []string
 	for b := range s.writeBuckets(p.flow.tenant).Charged(limit.AllScopes, &p.Usage, p.generation) {
 		if b.PerPermit() {
@@ -51,6 +47,21 @@ func (s *State) settleCost(p *permitRow, op *Release) (ignored bool) {
 		ignored = ignored || (!slices.Contains(settled, meter) && !p.flow.tenant.pool.usage.Records(meter))
 	}
 	return ignored
+}
+
+// fairCost returns what a released permit counts as in the fair queue. Work that held a slot and is not done counts
+// at least its estimate. Otherwise a tenant whose work fails for free would take every slot.
+func (c *counters) fairCost(p *permitRow, op *Release) int64 {
+	cost := p.Cost
+	if op.ActualCost != Absent {
+		cost = op.ActualCost
+	} else if op.Outcome == OutcomeNotStarted && c.spentOnlyReported(p, op) {
+		cost = 0
+	}
+	if op.Outcome != OutcomeDone && !p.Slotless && c.featureLevel.has(failuresKeepTurn) {
+		return max(cost, p.Cost)
+	}
+	return cost
 }
 
 // actualIn returns a permit's actual cost in a COST bucket: what the release reports, or 0 if its outcome or Unbilled
