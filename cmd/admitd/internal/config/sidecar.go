@@ -42,7 +42,7 @@ type Sidecar struct {
 	// RecoveryTimeout limits how long permits from before a restart are renewed without a
 	// call from their worker, if its process is unknown. 0 disables recovery.
 	RecoveryTimeout time.Duration `yaml:"recovery_timeout"`
-	// MaxPermits limits the tracked permits, including those that calls in flight may be granted.
+	// MaxPermits is the number of tracked permits at which requests for more are refused.
 	MaxPermits int `yaml:"max_permits"`
 	// MaxShares limits the keys with leased tokens: roughly, combinations of pool, tenant and category (see
 	// share.Key). 0 disables leasing.

@@ -25,16 +25,14 @@ func (a *admission) Acquire(ctx context.Context, in *admitv1.AcquireRequest) (*a
 	if share.EligibleExactly(in) {
 		return a.spend(ctx, in, a.shares.Try(in))
 	}
-	places, err := a.table.reserve(1)
-	if err != nil {
+	if err := a.table.checkRoom(); err != nil {
 		return nil, err
 	}
-	defer places.leave()
 	asked := time.Now()
 	resp, err := a.up.acquire(ctx, in)
 	if err == nil {
 		a.shares.Observe(in, resp, asked)
-		places.take(ctx, resp.GetDecision().GetPermit(), asked, in.GetRequestId() != "")
+		a.table.take(ctx, resp.GetDecision().GetPermit(), grantTerms{asked: asked, own: in.GetRequestId() != ""})
 	}
 	return resp, err
 }
@@ -70,11 +68,9 @@ func (a *admission) acquireRest(ctx context.Context, in *admitv1.BatchAcquireReq
 
 // acquireAll sends a batch to the cluster, and tracks the permits that are granted.
 func (a *admission) acquireAll(ctx context.Context, in *admitv1.BatchAcquireRequest) (*admitv1.BatchAcquireResponse, error) {
-	places, err := a.table.reserve(min(len(in.GetRequests()), apilimit.Items))
-	if err != nil {
+	if err := a.table.checkRoom(); err != nil {
 		return nil, err
 	}
-	defer places.leave()
 	asked := time.Now()
 	resp, err := a.up.batchAcquire(ctx, in)
 	if err != nil {
@@ -84,7 +80,7 @@ func (a *admission) acquireAll(ctx context.Context, in *admitv1.BatchAcquireRequ
 		if i < len(in.GetRequests()) {
 			req := in.GetRequests()[i]
 			a.shares.Observe(req, r.GetResponse(), asked)
-			places.take(ctx, r.GetResponse().GetDecision().GetPermit(), asked, req.GetRequestId() != "")
+			a.table.take(ctx, r.GetResponse().GetDecision().GetPermit(), grantTerms{asked: asked, own: req.GetRequestId() != ""})
 		}
 	}
 	return resp, nil
@@ -136,23 +132,16 @@ func (a *admission) BatchRelease(ctx context.Context, in *admitv1.BatchReleaseRe
 
 // NextDue implements AdmissionServiceServer.
 func (a *admission) NextDue(ctx context.Context, in *admitv1.NextDueRequest) (*admitv1.NextDueResponse, error) {
-	most := min(max(in.GetMaxItems(), 1), apilimit.Items)
-	if in.GetBatch() && in.GetMaxItems() == 0 { // only the cluster knows the size of a batch
-		most = apilimit.Items
-	}
-	places, err := a.table.reserve(int(most))
-	if err != nil {
+	if err := a.table.checkRoom(); err != nil {
 		return nil, err
 	}
-	defer places.leave()
 	asked := time.Now()
 	resp, err := a.up.nextDue(ctx, in)
 	if err != nil {
 		return nil, err
 	}
-	places.claims = true
 	for _, c := range resp.GetClaims() {
-		places.take(ctx, c.GetPermit(), asked, in.GetRequestId() != "")
+		a.table.take(ctx, c.GetPermit(), grantTerms{asked: asked, own: in.GetRequestId() != "", claim: true})
 	}
 	trim.Response(resp)
 	return resp, nil

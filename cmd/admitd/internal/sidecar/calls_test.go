@@ -302,6 +302,30 @@ func TestEnvoysRequests(t *testing.T) {
 
 // More is refused than may be kept, or be under way, and room is there again once it is;
 // what gives back is not refused.
+func TestCallsInFlightTakeNoRoomFromOthers(t *testing.T) {
+	onAMachine(t, Options{MaxPermits: 1}, func(t *testing.T, m *machine) {
+		reached, answer := make(chan struct{}), make(chan struct{})
+		m.node.hook(func(_ context.Context, _ int, req any) error {
+			if _, polls := req.(*admitv1.NextDueRequest); polls {
+				close(reached)
+				<-answer
+			}
+			return nil
+		})
+		var running sync.WaitGroup
+		defer running.Wait()
+		defer close(answer)
+		poller := m.worker()
+		running.Go(func() {
+			if _, err := poller.NextDue(t.Context(), &admitv1.NextDueRequest{Pool: "email", MaxItems: 1}); err != nil {
+				t.Error(err)
+			}
+		})
+		<-reached
+		m.worker().acquire(t, work)
+	})
+}
+
 func TestLimits(t *testing.T) {
 	overloaded := func(t *testing.T, err error) {
 		t.Helper()
@@ -313,11 +337,11 @@ func TestLimits(t *testing.T) {
 		w := m.worker()
 		a := w.acquire(t, work)
 		w.acquire(t, work)
-		_, err := w.NextDue(t.Context(), &admitv1.NextDueRequest{Pool: "email", MaxItems: 2})
-		overloaded(t, err)
-		_, err = w.NextDue(t.Context(), &admitv1.NextDueRequest{Pool: "email", Batch: true})
-		overloaded(t, err)
 		w.acquire(t, work)
+		_, err := w.NextDue(t.Context(), &admitv1.NextDueRequest{Pool: "email"})
+		overloaded(t, err)
+		_, err = w.BatchAcquire(t.Context(), &admitv1.BatchAcquireRequest{Requests: []*admitv1.AcquireRequest{work}})
+		overloaded(t, err)
 		_, err = w.Acquire(t.Context(), work)
 		overloaded(t, err)
 		if _, err := w.Release(t.Context(), &admitv1.ReleaseRequest{Token: a}); err != nil {

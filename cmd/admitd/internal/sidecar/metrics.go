@@ -152,7 +152,7 @@ func (m shareObserver) Unavailable(onLoss admitv1.TokenShare_OnLoss) {
 
 var (
 	usedDesc = prometheus.NewDesc("admit_sidecar_limit_used",
-		"Usage of each sidecar limit: in-flight calls, waiting calls, connections, permits (tracked or reserved for in-flight calls), and keys with current or past token leases.", []string{"limit"}, nil)
+		"Usage of each sidecar limit: in-flight calls, waiting calls, connections, tracked permits, and keys with current or past token leases.", []string{"limit"}, nil)
 	capacityDesc = prometheus.NewDesc("admit_sidecar_limit_capacity", "Capacity of each sidecar limit.", []string{"limit"}, nil)
 	sharesDesc   = prometheus.NewDesc("admit_sidecar_shares", "Token leases currently held.", nil, nil)
 	tokensDesc   = prometheus.NewDesc("admit_sidecar_share_tokens", "Unspent tokens in leased shares.", nil, nil)
@@ -176,7 +176,6 @@ func (l *limits) Describe(ch chan<- *prometheus.Desc) {
 
 // Collect implements prometheus.Collector.
 func (l *limits) Collect(ch chan<- prometheus.Metric) {
-	held, reserved := l.table.size()
 	leased := l.shares.Usage()
 	waits, places := l.gate.waits.Usage()
 	ch <- prometheus.MustNewConstMetric(sharesDesc, prometheus.GaugeValue, float64(leased.Shares))
@@ -188,7 +187,7 @@ func (l *limits) Collect(ch chan<- prometheus.Metric) {
 		{"calls", float64(l.gate.open.Load()), float64(l.gate.most)},
 		{"waits", float64(waits), float64(places)},
 		{"connections", float64(l.connections.open.Load()), maxConnections},
-		{"permits", float64(held + reserved), float64(l.table.opts.MaxPermits)},
+		{"permits", float64(l.table.size()), float64(l.table.opts.MaxPermits)},
 		{"shares", float64(leased.Keys), float64(leased.MaxKeys)},
 	} {
 		ch <- prometheus.MustNewConstMetric(usedDesc, prometheus.GaugeValue, limit.used, limit.name)

@@ -24,15 +24,16 @@ var update = flag.Bool("update", false, "write the scrape as it is now")
 
 // What Prometheus reads after some of everything, how fast this machine is aside.
 func TestTheScrape(t *testing.T) {
-	onAMachine(t, Options{Grace: time.Second, MaxLifetime: 6 * time.Second, MaxPermits: 5, MaxShares: 5}, func(t *testing.T, m *machine) {
+	onAMachine(t, Options{Grace: time.Second, MaxLifetime: 6 * time.Second, MaxPermits: 3, MaxShares: 5}, func(t *testing.T, m *machine) {
 		w, leaves := m.worker(), m.worker()
 		w.acquire(t, work)
 		leaves.acquire(t, work)
-		if _, err := w.Release(t.Context(), &admitv1.ReleaseRequest{Token: w.acquire(t, work)}); err != nil {
-			t.Fatal(err)
+		last := w.acquire(t, work)
+		if _, err := w.NextDue(t.Context(), &admitv1.NextDueRequest{Pool: "email"}); err == nil {
+			t.Error("a full sidecar accepted a poll")
 		}
-		if _, err := w.NextDue(t.Context(), &admitv1.NextDueRequest{Pool: "email", MaxItems: 10}); err == nil {
-			t.Error("more may be granted than is kept")
+		if _, err := w.Release(t.Context(), &admitv1.ReleaseRequest{Token: last}); err != nil {
+			t.Fatal(err)
 		}
 		m.node.lends(lent(10, admitv1.TokenShare_CLOSED))
 		for range 3 {

@@ -52,7 +52,7 @@ type Options struct {
 	// RecoveryTimeout is how long permits from before a restart are renewed without a
 	// call from their worker. 0 disables recovery.
 	RecoveryTimeout time.Duration
-	// MaxPermits limits the tracked permits, including those that calls in flight may be granted.
+	// MaxPermits is the number of tracked permits at which requests for more are refused.
 	MaxPermits int
 	// MaxShares limits the keys (see share.Key) that the sidecar leases tokens for. 0 disables
 	// leasing.

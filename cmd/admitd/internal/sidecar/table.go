@@ -27,8 +27,6 @@ type table struct {
 	holds    map[string]*hold // by permit token
 	renewals agenda.Agenda[*hold]
 	ends     agenda.Agenda[*hold]
-	// reserved counts the places kept for permits that calls in flight may be granted.
-	reserved int
 	// frozen means that the sidecar is stopping, so a closed connection does not mean a dead worker.
 	frozen  bool
 	lastID  uint64
@@ -53,46 +51,37 @@ func newTable(opts Options, m *metrics) *table {
 	}
 }
 
-// permitReservation is the room in the table that one call has reserved for its permits.
-type permitReservation struct {
-	table *table
-	left  int
-	// claims means that its permits are claims of jobs.
-	claims bool
-}
-
-// reserve reserves room for n permits that a call may be granted. It fails if that would exceed MaxPermits.
-func (t *table) reserve(n int) (*permitReservation, error) {
+// checkRoom fails if MaxPermits are tracked. Calls in flight reserve nothing, and may take the table beyond that:
+// one tenant's idle polls would otherwise fill it for all.
+func (t *table) checkRoom() error {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	if len(t.holds)+t.reserved+n > t.opts.MaxPermits {
+	if t.full() {
 		t.metrics.refuse("permits", saturation.Permits)
-		return nil, errManyPermits
+		return errManyPermits
 	}
-	t.reserved += n
-	return &permitReservation{table: t, left: n}, nil
+	return nil
 }
 
-// leave releases the unused part of the reservation.
-func (p *permitReservation) leave() {
-	p.table.mu.Lock()
-	defer p.table.mu.Unlock()
-	p.table.reserved -= p.left
+// grantTerms describe the call that a permit was granted to.
+type grantTerms struct {
+	// asked is when it was sent.
+	asked time.Time
+	// own means that the worker chose the request_id, and so can get the permit again by retrying.
+	own bool
+	// claim means that it was a poll.
+	claim bool
 }
 
-// take starts tracking a permit that a call was granted, if the permit is live. Its TTL counts from asked plus the
-// time it waited. own means that the worker chose the request_id, and so can get the permit again by retrying.
-func (p *permitReservation) take(ctx context.Context, permit *admitv1.Permit, asked time.Time, own bool) {
+// take starts tracking a permit that a call was granted, if the permit is live. Its TTL counts from when it was
+// asked for, plus the time it waited.
+func (t *table) take(ctx context.Context, permit *admitv1.Permit, call grantTerms) {
 	if permit.GetToken() == "" || permit.GetState() != admitv1.PermitState_PERMIT_STATE_LIVE {
 		return
 	}
-	t, now := p.table, time.Now()
+	now := time.Now()
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	if p.left > 0 { // a node grants no more permits than were requested
-		p.left--
-		t.reserved--
-	}
 	w, known := workerOf(ctx), t.holds[permit.GetToken()] != nil
 	there := ctx.Err() == nil && !w.gone
 	h := t.hold(permit.GetToken(), w)
@@ -100,18 +89,18 @@ func (p *permitReservation) take(ctx context.Context, permit *admitv1.Permit, as
 		return
 	}
 	if !known {
-		h.terms.keepLock, h.terms.keepKey = permit.GetHasLock(), p.claims
+		h.terms.keepLock, h.terms.keepKey = permit.GetHasLock(), call.claim
 	}
 	switch {
 	case there:
 		t.bind(h, w)
 	case known: // the permit keeps its current owner
-	case own: // the worker may retry on another connection
+	case call.own: // the worker may retry on another connection
 		t.orphan(h, grantMissed, refundRelease(h.token), now.Add(t.opts.Grace))
 	default:
 		t.orphan(h, grantMissed, refundRelease(h.token), now)
 	}
-	t.extend(h, permit, leaseStart(permit, asked))
+	t.extend(h, permit, leaseStart(permit, call.asked))
 	t.save(h)
 }
 
@@ -168,7 +157,7 @@ func (t *table) renewed(ctx context.Context, in *admitv1.RenewRequest, results [
 	}
 }
 
-func (t *table) full() bool { return len(t.holds)+t.reserved >= t.opts.MaxPermits }
+func (t *table) full() bool { return len(t.holds) >= t.opts.MaxPermits }
 
 // renewable reports whether a hold is still tracked, and its worker has not released it.
 func (t *table) renewable(h *hold) bool { return t.holds[h.token] == h && h.renewal != finished }
@@ -298,9 +287,9 @@ func (t *table) freeze() {
 	t.frozen = true
 }
 
-// size returns the number of tracked permits and of reserved places.
-func (t *table) size() (held, reserved int) {
+// size returns the number of tracked permits.
+func (t *table) size() int {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	return len(t.holds), t.reserved
+	return len(t.holds)
 }
