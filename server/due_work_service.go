@@ -59,7 +59,7 @@ func (s *dueWorkService) ListDead(ctx context.Context, in *admitv1.ListDeadReque
 	if err != nil {
 		return nil, err
 	}
-	image, old, done, err := s.image(ctx, in.GetStale())
+	image, old, done, err := s.image(ctx, in.GetStale(), l.Filter.Tenant)
 	if err != nil {
 		return nil, err
 	}

@@ -7,13 +7,16 @@ import (
 
 	admitv1 "github.com/admitd/admit/proto/admit/v1"
 	"github.com/admitd/admit/server/internal/apitest"
+	"github.com/admitd/admit/server/internal/limiter"
 )
 
 func TestListsWaitForTheirTurn(t *testing.T) {
 	store := apitest.NewStore()
 	s := newDueWorkService(store, reads{store, &router{}}, workerWatch{})
-	for range cap(s.listing) {
-		s.listing <- struct{}{}
+	s.turns = limiter.NewTurns(1)
+	done, err := s.turn(t.Context(), "acme")
+	if err != nil {
+		t.Fatal(err)
 	}
 	given, up := context.WithCancel(t.Context())
 	up()
@@ -23,7 +26,7 @@ func TestListsWaitForTheirTurn(t *testing.T) {
 	if _, err := s.ListDead(given, &admitv1.ListDeadRequest{Pool: "p"}); !errors.Is(err, context.Canceled) {
 		t.Errorf("the dead were listed for nobody: %v", err)
 	}
-	<-s.listing
+	done()
 	// Every list gives its place back, one that fails too.
 	for range 2 {
 		_, err := s.ListEntries(t.Context(), &admitv1.ListEntriesRequest{Pool: "p"})

@@ -16,7 +16,7 @@ func (s *dueWorkService) ListEntries(ctx context.Context, in *admitv1.ListEntrie
 	if err != nil {
 		return nil, err
 	}
-	image, old, done, err := s.image(ctx, in.GetStale())
+	image, old, done, err := s.image(ctx, in.GetStale(), in.GetTenant())
 	if err != nil {
 		return nil, err
 	}

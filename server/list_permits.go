@@ -12,7 +12,7 @@ func (s *statusService) ListPermits(ctx context.Context, in *admitv1.ListPermits
 	if err != nil {
 		return nil, err
 	}
-	done, err := s.begin()
+	done, err := s.views.turn(ctx, in.GetTenant())
 	if err != nil {
 		return nil, err
 	}

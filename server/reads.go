@@ -8,6 +8,7 @@ import (
 	"github.com/admitd/admit/admission"
 	"github.com/admitd/admit/raftstore"
 	"github.com/admitd/admit/server/internal/convert"
+	"github.com/admitd/admit/server/internal/limiter"
 )
 
 // reads serves linearizable reads, or stale ones if the caller allows. They run on this node. A follower
@@ -92,28 +93,22 @@ func (r reads) poolView(ctx context.Context, stale bool, pool string) (*admissio
 // CPU time for decisions. A read whose caller leaves while it is queued never runs.
 type longReads struct {
 	reads reads
-	// listing is a semaphore held by each read in progress.
-	listing chan struct{}
+	turns *limiter.Turns
 }
 
 func newLongReads(r reads) longReads {
-	return longReads{r, make(chan struct{}, max(1, runtime.GOMAXPROCS(0)/4))}
+	return longReads{r, limiter.NewTurns(max(1, runtime.GOMAXPROCS(0)/4))}
 }
 
-// turn waits until a long read may start. The caller must call done afterwards.
-func (s longReads) turn(ctx context.Context) (done func(), err error) {
-	select {
-	case s.listing <- struct{}{}:
-		return func() { <-s.listing }, nil
-	case <-ctx.Done():
-		return nil, ctx.Err()
-	}
+// turn waits until a long read of a tenant, or of all if it is empty, may start. The caller must call done afterwards.
+func (s longReads) turn(ctx context.Context, tenant string) (done func(), err error) {
+	return s.turns.Wait(ctx, identityOf(ctx).Name, tenant)
 }
 
 // image waits for a turn, and then returns an immutable view of the state. The caller must call
 // done.
-func (s longReads) image(ctx context.Context, stale bool) (im *admission.Image, old convert.Age, done func(), err error) {
-	if done, err = s.turn(ctx); err != nil {
+func (s longReads) image(ctx context.Context, stale bool, tenant string) (im *admission.Image, old convert.Age, done func(), err error) {
+	if done, err = s.turn(ctx, tenant); err != nil {
 		return nil, nil, nil, err
 	}
 	if im, old, err = s.reads.image(ctx, stale); err != nil {

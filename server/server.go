@@ -108,7 +108,7 @@ type Options struct {
 // already registered.
 func New(store Store, opts Options, log *slog.Logger, reg prometheus.Registerer) (*Server, error) {
 	limits, err := saturation.Watch(log, reg, saturation.Streams, saturation.Calls, saturation.Waits, saturation.SessionCalls,
-		saturation.ForwardedCalls, saturation.HeldCalls, saturation.Watchers, saturation.Reports, saturation.Backups)
+		saturation.ForwardedCalls, saturation.HeldCalls, saturation.Watchers, saturation.Backups)
 	if err != nil {
 		return nil, err
 	}

@@ -9,30 +9,17 @@ import (
 	"google.golang.org/protobuf/types/known/durationpb"
 
 	"github.com/admitd/admit/admission"
-	"github.com/admitd/admit/internal/saturation"
 	admitv1 "github.com/admitd/admit/proto/admit/v1"
-	"github.com/admitd/admit/raftstore"
 	"github.com/admitd/admit/server/internal/convert"
 )
 
 // sheddingChunk is the most rows in one message of the GetShedding stream.
 const sheddingChunk = 1000
 
-// begin reserves one of the maxViews read slots, or fails. The caller must call done.
-func (s *statusService) begin() (done func(), err error) {
-	select {
-	case s.views <- struct{}{}:
-		return func() { <-s.views }, nil
-	default:
-		s.reads.router.limits.Reached(saturation.Reports)
-		return nil, &raftstore.OverloadedError{Queue: "views", RetryAfter: retryLater}
-	}
-}
-
-// poolView returns a point-in-time view of the work that a pool's limits are holding back. It fails if maxViews
-// are already being read. The caller must call done.
-func (s *statusService) poolView(ctx context.Context, stale bool, pool string) (p *admission.View, old convert.Age, done func(), err error) {
-	if done, err = s.begin(); err != nil {
+// poolView waits for a turn, and then returns a point-in-time view of the work that a pool's limits are holding back.
+// The caller must call done.
+func (s *statusService) poolView(ctx context.Context, stale bool, pool, tenant string) (p *admission.View, old convert.Age, done func(), err error) {
+	if done, err = s.views.turn(ctx, tenant); err != nil {
 		return nil, nil, nil, err
 	}
 	if p, old, err = s.reads.poolView(ctx, stale, pool); err != nil {
@@ -47,7 +34,7 @@ func (s *statusService) GetShedding(in *admitv1.GetSheddingRequest, stream grpc.
 	if err != nil {
 		return err
 	}
-	p, old, done, err := s.poolView(stream.Context(), in.GetStale(), q.Pool)
+	p, old, done, err := s.poolView(stream.Context(), in.GetStale(), q.Pool, q.Filter.Tenant)
 	if err != nil {
 		return err
 	}
@@ -81,7 +68,7 @@ func (s *statusService) TopShed(ctx context.Context, in *admitv1.TopShedRequest)
 }
 
 func (s *statusService) topHeld(ctx context.Context, stale bool, pool string, f admission.HeldFilter, n int) (*admitv1.TopShedResponse, error) {
-	p, old, done, err := s.poolView(ctx, stale, pool)
+	p, old, done, err := s.poolView(ctx, stale, pool, f.Tenant)
 	if err != nil {
 		return nil, err
 	}

@@ -12,6 +12,7 @@ import (
 	"github.com/admitd/admit/server/internal/convert"
 	"github.com/admitd/admit/server/internal/debuglog"
 	"github.com/admitd/admit/server/internal/lanehistory"
+	"github.com/admitd/admit/server/internal/limiter"
 )
 
 type statusService struct {
@@ -20,16 +21,15 @@ type statusService struct {
 	history *lanehistory.History
 	debug   *debuglog.Logger
 	nodeID  string
-	// views is a semaphore for long reads of a point-in-time view: of held-back work, or of the list of
-	// permits.
-	views chan struct{}
+	// views limits the long reads of held-back work, and of the list of permits.
+	views longReads
 }
 
 // maxViews limits concurrent point-in-time views: each keeps old versions of the state's rows from being freed.
 const maxViews = 8
 
 func newStatusService(reads reads, past *lanehistory.History, debug *debuglog.Logger, nodeID string) *statusService {
-	return &statusService{reads: reads, history: past, debug: debug, nodeID: nodeID, views: make(chan struct{}, maxViews)}
+	return &statusService{reads: reads, history: past, debug: debug, nodeID: nodeID, views: longReads{reads, limiter.NewTurns(maxViews)}}
 }
 
 func (s *statusService) QueueHealth(ctx context.Context, in *admitv1.QueueHealthRequest) (*admitv1.QueueHealthResponse, error) {

@@ -25,7 +25,7 @@ func (s *usageService) GetUsage(ctx context.Context, in *admitv1.GetUsageRequest
 	if err := convert.CheckUsageTarget(in); err != nil {
 		return nil, err
 	}
-	image, old, done, err := s.image(ctx, in.GetStale())
+	image, old, done, err := s.image(ctx, in.GetStale(), in.GetTenant())
 	if err != nil {
 		return nil, err
 	}
@@ -79,7 +79,7 @@ func (s *usageService) readCorrection(ctx context.Context, in *admitv1.CorrectUs
 	if err := convert.CheckCorrection(in); err != nil {
 		return nil, err
 	}
-	image, _, done, err := s.image(ctx, false)
+	image, _, done, err := s.image(ctx, false, in.GetTenant())
 	if err != nil {
 		return nil, err
 	}
@@ -106,7 +106,7 @@ func (s *usageService) ListBudgets(ctx context.Context, in *admitv1.ListBudgetsR
 	if err != nil {
 		return nil, err
 	}
-	image, old, done, err := s.image(ctx, in.GetStale())
+	image, old, done, err := s.image(ctx, in.GetStale(), in.GetTenant())
 	if err != nil {
 		return nil, err
 	}

@@ -97,9 +97,12 @@ func (w waitLimit) unary(ctx context.Context, req any, _ *grpc.UnaryServerInfo, 
 	return handler(ctx, req)
 }
 
-// stream is the interceptor for sessions and event watches. Other streams are for nodes, probes and operators.
+// stream is the interceptor for streams. It counts those that a tenant may open, but not those of nodes, probes and operators.
 func (w waitLimit) stream(srv any, stream grpc.ServerStream, info *grpc.StreamServerInfo, handler grpc.StreamHandler) error {
-	if info.FullMethod != admitv1.SessionService_Session_FullMethodName && info.FullMethod != admitv1.EventService_WatchEvents_FullMethodName {
+	switch info.FullMethod {
+	case admitv1.SessionService_Session_FullMethodName, admitv1.EventService_WatchEvents_FullMethodName,
+		admitv1.StatusService_WatchShedding_FullMethodName, admitv1.StatusService_GetShedding_FullMethodName:
+	default:
 		return handler(srv, stream)
 	}
 	wait, err := w.enter(stream.Context(), streamsTenant, streamBytes)

@@ -104,6 +104,13 @@ func TestCallsThatWaitAreLimitedByMemory(t *testing.T) {
 	if got := tell(t, err); got.reason != "OVERLOADED" {
 		t.Errorf("another session: %+v", got)
 	}
+	watch, err := admitv1.NewStatusServiceClient(h.Conn).WatchShedding(open, &admitv1.WatchSheddingRequest{Pool: "email"})
+	if err == nil {
+		_, err = watch.Recv()
+	}
+	if got := tell(t, err); got.reason != "OVERLOADED" {
+		t.Errorf("a watch of shedding: %+v", got)
+	}
 	h.WantReached(t, "waits")
 	acquire.MaxWait = nil
 	if failure := inSession(); failure != nil {

@@ -74,7 +74,7 @@ func (s *dueWorkService) ListWorkers(ctx context.Context, in *admitv1.ListWorker
 	if _, err := s.store.ReadPoint(ctx); err != nil { // fails on a follower, which then forwards the call
 		return nil, err
 	}
-	done, err := s.turn(ctx)
+	done, err := s.turn(ctx, "")
 	if err != nil {
 		return nil, err
 	}
