@@ -18,10 +18,10 @@ type httpWaits struct {
 
 // enter counts a request if its method can wait, and reports whether there was room. If so, the caller must call leave.
 func (w *httpWaits) enter(req any) (leave func(), ok bool) {
-	tenant, mayWait := waitingTenant(req)
-	if !mayWait {
+	if !canWait(req) {
 		return func() {}, true
 	}
+	tenant := requestTenant(req)
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	if !w.open.Accepts(tenant, 1, admission.TableLimit(w.limit)) {
@@ -35,18 +35,11 @@ func (w *httpWaits) enter(req any) (leave func(), ok bool) {
 	}, true
 }
 
-// waitingTenant returns the tenant against which a request counts. That is the first item's for a batch, and "" for a
-// poll without a tenant filter.
-func waitingTenant(req any) (tenant string, mayWait bool) {
-	switch r := req.(type) {
-	case *admitv1.AcquireRequest:
-		return r.GetTenant(), true
-	case *admitv1.NextDueRequest:
-		return r.GetTenant(), true
-	case *admitv1.BatchAcquireRequest:
-		if items := r.GetRequests(); len(items) > 0 {
-			return items[0].GetTenant(), true
-		}
+// canWait reports whether the request's method has a max_wait.
+func canWait(req any) bool {
+	switch req.(type) {
+	case *admitv1.AcquireRequest, *admitv1.NextDueRequest, *admitv1.BatchAcquireRequest:
+		return true
 	}
-	return "", false
+	return false
 }

@@ -171,7 +171,7 @@ func outgoing(ctx context.Context, method string, req proto.Message) (forward.Ca
 	if err != nil {
 		return forward.Call{}, fmt.Errorf("encode a request to the leader: %w", err)
 	}
-	return forward.Call{Method: method, Request: data, Principal: identityOf(ctx).Name, Waits: longwait.MayWait(req)}, nil
+	return forward.Call{Method: method, Request: data, Principal: identityOf(ctx).Name, Tenant: requestTenant(req), Waits: longwait.MayWait(req)}, nil
 }
 
 // explain converts the error of a forwarded call to the one that its caller should get. waits

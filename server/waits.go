@@ -54,14 +54,12 @@ func (w waitLimit) enter(ctx context.Context, tenant string, bytes int) (limiter
 // enterRequest counts a request if it may wait, or is a large one that adds work. base is what its call holds besides the
 // request. Renewals and releases never count.
 func (w waitLimit) enterRequest(ctx context.Context, req any, base int) (limiter.Wait, error) {
-	tenant, addsWork := waitingTenant(req)
+	addsWork := canWait(req)
 	switch r := req.(type) {
 	case *admitv1.BatchAcquireRequest:
 		base += len(r.GetRequests()) * requestBytes
-	case *admitv1.ScheduleRequest:
-		tenant, addsWork = firstTenant(r.GetEntries()), true
-	case *admitv1.PublishRequest:
-		tenant, addsWork = firstTenant(r.GetEvents()), true
+	case *admitv1.ScheduleRequest, *admitv1.PublishRequest:
+		addsWork = true
 	}
 	if !addsWork {
 		return limiter.Wait{}, nil
@@ -70,7 +68,22 @@ func (w waitLimit) enterRequest(ctx context.Context, req any, base int) (limiter
 	if size <= largeRequestBytes && !longwait.MayWait(req) {
 		return limiter.Wait{}, nil
 	}
-	return w.enter(ctx, tenant, base+requestCopies*size)
+	return w.enter(ctx, requestTenant(req), base+requestCopies*size)
+}
+
+// requestTenant returns the tenant against which a request counts: the first item's for a batch, and "" if it names none.
+func requestTenant(req any) string {
+	switch r := req.(type) {
+	case interface{ GetTenant() string }:
+		return r.GetTenant()
+	case *admitv1.BatchAcquireRequest:
+		return firstTenant(r.GetRequests())
+	case *admitv1.ScheduleRequest:
+		return firstTenant(r.GetEntries())
+	case *admitv1.PublishRequest:
+		return firstTenant(r.GetEvents())
+	}
+	return ""
 }
 
 func firstTenant[T interface{ GetTenant() string }](items []T) string {

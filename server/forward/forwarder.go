@@ -24,13 +24,6 @@ var (
 )
 
 const (
-	// maxCalls limits the open calls to one node, except those that may wait (see Call.Waits). maxQueuedBytes
-	// limits the size of the requests not yet sent.
-	maxCalls       = 16384
-	maxQueuedBytes = 64 << 20
-	// maxWaiting limits the calls that may wait. They have their own limit so that they cannot crowd out Release
-	// calls, which free the capacity that they are waiting for.
-	maxWaiting = 65536
 	// MaxRequest limits a request's size in bytes. It leaves room for the other fields in a 4 MiB
 	// message, the largest that a node accepts.
 	MaxRequest = 4<<20 - 4<<10
@@ -61,6 +54,8 @@ type Call struct {
 	Request []byte
 	// Principal is the name of the original caller.
 	Principal string
+	// Tenant is whom the call counts against on this node. Renewals and releases have none, so they count apart.
+	Tenant string
 	// Traceparent is the call's W3C traceparent, or "".
 	Traceparent string
 	// Waits is set if the call may wait at the leader: a NextDue long poll, or a request that may be queued.
@@ -218,6 +213,7 @@ func (f *Forwarder) link(addr string) (*link, error) {
 	}
 	ctx, cut := context.WithCancel(context.Background())
 	l := &link{
+		room: newRoom(),
 		addr: addr, conn: conn, log: f.log, metrics: f.metrics, ctx: ctx, cut: cut,
 		wake: make(chan struct{}, 1), sent: make(map[uint64]*pending), heard: time.Now(),
 	}

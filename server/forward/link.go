@@ -15,6 +15,7 @@ import (
 	"google.golang.org/protobuf/types/known/durationpb"
 
 	forwardv1 "github.com/admitd/admit/proto/admit/forward/v1"
+	"github.com/admitd/admit/server/internal/limiter"
 	spb "google.golang.org/genproto/googleapis/rpc/status"
 )
 
@@ -48,15 +49,13 @@ type link struct {
 	// gone is set once the link has shut down and accepts no calls.
 	gone   bool
 	lastID uint64
-	// queue holds the unsent calls in order, and bytes is their total size.
+	// queue holds the unsent calls in order.
 	queue []*pending
-	bytes int
+	room  room
 	// sent holds the calls that await a response. abandoned lists the IDs of cancelled calls that
 	// the leader has yet to be told of.
 	sent      map[uint64]*pending
 	abandoned []uint64
-	// waiting counts the calls, queued or sent, that may wait.
-	waiting int
 	// heard is the time of the last response, or of the link's creation.
 	heard time.Time
 }
@@ -73,6 +72,9 @@ type pending struct {
 	// deadline is zero where there is none.
 	deadline time.Time
 	waits    bool
+	tenant   string
+	// open and queued are its entries in the link's room.
+	open, queued limiter.Wait
 
 	// done is called once response or err is set. For a call that was queued, it runs under the link's lock.
 	done     func()
@@ -81,7 +83,7 @@ type pending struct {
 }
 
 func newPending(c Call) *pending {
-	return &pending{waits: c.Waits, frame: &forwardv1.Call{Method: c.Method, Request: c.Request, Principal: c.Principal, Traceparent: c.Traceparent}}
+	return &pending{waits: c.Waits, tenant: c.Tenant, frame: &forwardv1.Call{Method: c.Method, Request: c.Request, Principal: c.Principal, Traceparent: c.Traceparent}}
 }
 
 // do implements Forwarder.Do.
@@ -118,15 +120,14 @@ func (l *link) enter(p *pending) error {
 		return fmt.Errorf("%w: it has %d bytes", ErrTooLarge, size)
 	case l.gone:
 		return fmt.Errorf("%w: %s is no longer the leader", ErrNotSent, l.addr)
-	case p.waits && l.waiting >= maxWaiting, len(l.queue)+len(l.sent)-l.waiting >= maxCalls, l.bytes+size > maxQueuedBytes:
+	}
+	admitted := l.room.enter(p)
+	if !admitted {
 		return ErrBusy
-	case p.waits:
-		l.waiting++
 	}
 	l.lastID++
 	p.frame.Id = l.lastID
 	l.queue = append(l.queue, p)
-	l.bytes += size
 	l.metrics.open.Inc()
 	l.notify()
 	return nil
@@ -173,14 +174,11 @@ func (l *link) unqueueLocked(p *pending) bool {
 		return false
 	}
 	l.queue = slices.Delete(l.queue, i, i+1)
-	l.bytes -= len(p.frame.Request)
 	return true
 }
 
 func (l *link) finishLocked(p *pending, response []byte, err error) {
-	if p.waits {
-		l.waiting--
-	}
+	l.room.leave(p)
 	l.metrics.open.Dec()
 	p.response, p.err = response, err
 	p.done()
@@ -340,10 +338,10 @@ func (l *link) take(now time.Time) *forwardv1.ForwardRequest {
 		}
 		req.Calls = append(req.Calls, p.frame)
 		l.sent[p.frame.Id] = p
+		l.room.dequeue(p)
 	}
 	clear(l.queue[:n]) // so that what was sent can be freed
 	l.queue = l.queue[n:]
-	l.bytes -= size
 	return req
 }
 
@@ -400,5 +398,5 @@ func (l *link) refuse(why error) {
 	for _, p := range l.queue {
 		l.finishLocked(p, nil, why)
 	}
-	l.queue, l.bytes = nil, 0
+	l.queue = nil
 }

@@ -49,7 +49,7 @@ func TestPartingTakesSoLong(t *testing.T) {
 
 // bareLink is a link whose messages a test takes.
 func bareLink() *link {
-	return &link{wake: make(chan struct{}, 1), sent: map[uint64]*pending{}, metrics: NewMetrics()}
+	return &link{room: newRoom(), wake: make(chan struct{}, 1), sent: map[uint64]*pending{}, metrics: NewMetrics()}
 }
 
 func TestALinkTakesSoMuch(t *testing.T) {
@@ -79,8 +79,8 @@ func TestALinkTakesSoMuch(t *testing.T) {
 	// What is sent makes room for bytes, not for calls.
 	for l.take(time.Now()) != nil {
 	}
-	if l.bytes != 0 {
-		t.Errorf("%d bytes of nothing are queued", l.bytes)
+	if _, ok := l.room.bytes.Enter("", "", maxQueuedBytes); !ok {
+		t.Error("bytes that were sent still count")
 	}
 	if err := enter(0); !errors.Is(err, ErrBusy) {
 		t.Errorf("got %v while all are on their way", err)
@@ -95,6 +95,24 @@ func TestWaitingCallsLeaveRoomForReleases(t *testing.T) {
 	}
 	if err := l.enter(newPending(Call{})); err != nil || waiting != maxWaiting {
 		t.Errorf("got %v beside %d waiting calls", err, waiting)
+	}
+}
+
+func TestAFullLinkTakesTheCallsOfOthers(t *testing.T) {
+	for _, flood := range []Call{{}, {Waits: true}, {Request: make([]byte, 1<<20)}} {
+		l := bareLink()
+		flood.Principal, flood.Tenant = "shared", "acme"
+		calls := 0
+		for l.enter(newPending(flood)) == nil {
+			calls++
+		}
+		for _, who := range [][2]string{{"shared", "globex"}, {"its own", "acme"}, {"shared", ""}} {
+			other := flood
+			other.Principal, other.Tenant = who[0], who[1]
+			if err := l.enter(newPending(other)); err != nil {
+				t.Errorf("%q beside %d calls: %v", who, calls, err)
+			}
+		}
 	}
 }
 

@@ -84,7 +84,7 @@ func (in *incoming) begin(c *forwardv1.Call) {
 	if in.closed {
 		return
 	}
-	if len(in.calls) >= maxCalls+maxWaiting {
+	if len(in.calls) >= maxOpen {
 		in.answerLocked(c.GetId(), nil, in.r.Overloaded)
 		return
 	}

@@ -9,6 +9,8 @@ import (
 // Waits limits the memory of the calls that stay open on this node: long polls, waiting Acquires, sessions,
 // watches and large requests. They are not in the log, so the engine's account does not include them.
 //
+// A follower limits its forwarded calls in the same way, by number and by size.
+//
 // Any caller may fill it. It then accepts a tenth more from tenants that hold less than an equal share, where a tenant's
 // only call may overshoot, or a large one would never fit. Beyond that lies another tenth for credentials that hold less
 // than an equal share. So a tenant cannot lock out those that share its credential, and a credential that invents tenant
