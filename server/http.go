@@ -64,7 +64,7 @@ type httpAPI struct {
 	routes      map[string]*connect.Handler
 	readOnly    bool
 	adminToken  string // set only by OpenHTTPAPI
-	overload    *limiter.Group
+	overload    *limiter.Groups
 	waits       httpWaits
 }
 
@@ -94,7 +94,7 @@ func newHTTPAPI(s *Server, guard Guard, maxWaiting int) *httpAPI {
 	gate := checkpoint{guard, s.chains.authorizer.audit}
 	h := &httpAPI{
 		server: s, gate: gate, interceptor: s.chains.unary(gate), routes: map[string]*connect.Handler{},
-		overload: s.api.limiter.NewGroup(), waits: httpWaits{limit: int64(maxWaiting)},
+		overload: s.api.limiter.NewGroups(), waits: httpWaits{limit: int64(maxWaiting)},
 	}
 	for method := range s.api.methods {
 		h.routes[method] = connect.NewUnaryHandlerSimple(method, func(ctx context.Context, body *[]byte) (*[]byte, error) {
@@ -186,17 +186,11 @@ func (h *httpAPI) call(ctx context.Context, method string, body []byte) ([]byte,
 // invoke calls a method's handler, subject to the overload limits. It runs after the body has
 // been read, so slow senders do not count against those limits.
 func (h *httpAPI) invoke(ctx context.Context, method string, decode func(proto.Message) error) (any, error) {
-	from, _ := peer.FromContext(ctx)
-	ctx, err := h.overload.Enter(ctx, method)
-	if err != nil {
-		return nil, err
-	}
-	defer limiter.Leave(ctx)
-	return h.server.httpInFlight.run(context.WithValue(peer.NewContext(ctx, from), httpMethodKey{}, method), func(ctx context.Context) (any, error) {
+	return h.server.httpInFlight.run(context.WithValue(ctx, httpMethodKey{}, method), func(ctx context.Context) (any, error) {
 		m := h.server.api.methods[method]
 		leave := func() {}
 		defer func() { leave() }()
-		return h.gate.beforeDecoding(m.Handler)(m.service, ctx, func(req any) error {
+		return h.gate.beforeDecoding(h.limited(method, m.Handler))(m.service, ctx, func(req any) error {
 			if err := decode(req.(proto.Message)); err != nil {
 				return err
 			}
@@ -209,6 +203,19 @@ func (h *httpAPI) invoke(ctx context.Context, method string, decode func(proto.M
 			return h.checkAdminToken(ctx, method, req)
 		}, h.interceptor)
 	})
+}
+
+// limited counts a handler's calls as in flight, by the caller's credential.
+func (h *httpAPI) limited(method string, handler grpc.MethodHandler) grpc.MethodHandler {
+	return func(srv any, ctx context.Context, decode func(any) error, around grpc.UnaryServerInterceptor) (any, error) {
+		from, _ := peer.FromContext(ctx)
+		ctx, err := h.overload.Enter(ctx, identityOf(ctx).Name, method)
+		if err != nil {
+			return nil, err
+		}
+		defer limiter.Leave(ctx)
+		return handler(srv, peer.NewContext(ctx, from), decode, around)
+	}
 }
 
 type httpMethodKey struct{}

@@ -67,7 +67,7 @@ func TestHTTPOverloadSparesReleases(t *testing.T) {
 	h, _ := startWithPolicy(t)
 	api := newHTTPAPI(h.server, nil, 1)
 	for range limiter.MaxStreams {
-		if _, err := api.overload.Enter(t.Context(), apitest.AcquirePath); err != nil {
+		if _, err := api.overload.Enter(t.Context(), "", apitest.AcquirePath); err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -83,4 +83,15 @@ func TestHTTPOverloadSparesReleases(t *testing.T) {
 	if got := h.Gauge(t, "admit_calls_open"); got != limiter.MaxStreams {
 		t.Errorf("%v calls are open, want %d", got, limiter.MaxStreams)
 	}
+}
+
+func TestHTTPOverloadSparesOtherCredentials(t *testing.T) {
+	h, _ := startWithPolicy(t)
+	api := newHTTPAPI(h.server, nil, 1)
+	for range limiter.MaxStreams {
+		if _, err := api.overload.Enter(t.Context(), "flooder", apitest.AcquirePath); err != nil {
+			t.Fatal(err)
+		}
+	}
+	apitest.WantHTTP(t, apitest.Post(api, apitest.AcquirePath, apitest.AcquireJSON), 200, "permit")
 }
