@@ -1,6 +1,7 @@
 package saturation
 
 import (
+	"container/list"
 	"net"
 	"sync"
 	"time"
@@ -8,7 +9,7 @@ import (
 
 // Listener wraps l to keep at most n connections open; further ones wait. Unlike
 // netutil.LimitListener, it calls Reached when it is full, and again each second while
-// it stays full.
+// it stays full. An HTTP server sets TrackIdle as its ConnState.
 func (m *Monitor) Listener(l net.Listener, limit Limit, n int) net.Listener {
 	return &listener{Listener: l, full: func() { m.Reached(limit) }, open: make(chan struct{}, n), closed: make(chan struct{})}
 }
@@ -18,6 +19,10 @@ type listener struct {
 	full         func()
 	open, closed chan struct{}
 	closing      sync.Once
+
+	mu sync.Mutex
+	// idle has the connections that are between two HTTP requests, the longest idle first.
+	idle list.List
 }
 
 func (l *listener) Accept() (net.Conn, error) {
@@ -29,13 +34,14 @@ func (l *listener) Accept() (net.Conn, error) {
 		<-l.open
 		return nil, err
 	}
-	return &conn{c, sync.OnceFunc(func() { <-l.open })}, nil
+	return &conn{Conn: c, listener: l, release: sync.OnceFunc(func() { <-l.open })}, nil
 }
 
 func (l *listener) awaitRoom() bool {
 	for {
 		if len(l.open) == cap(l.open) {
 			l.full()
+			l.closeIdle()
 		}
 		select {
 		case l.open <- struct{}{}:
@@ -54,7 +60,11 @@ func (l *listener) Close() error {
 
 type conn struct {
 	net.Conn
-	release func()
+	listener *listener
+	release  func()
+	// idle is its place in listener.idle, or nil. The listener's lock guards it and idleSince.
+	idle      *list.Element
+	idleSince time.Time
 }
 
 func (c *conn) Close() error {

@@ -13,6 +13,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus/promhttp"
 
+	"github.com/admitd/admit/internal/saturation"
 	"github.com/admitd/admit/internal/webui"
 	"github.com/admitd/admit/server"
 )
@@ -51,6 +52,7 @@ func (n *Node) serveHTTP(context.Context) error {
 		ReadTimeout:       10 * time.Second,
 		WriteTimeout:      30 * time.Second,
 		IdleTimeout:       time.Minute,
+		ConnState:         saturation.TrackIdle,
 		MaxHeaderBytes:    16 << 10,
 	}
 	refuseGRPC(srv, n.GRPCAddr())

@@ -8,6 +8,8 @@ import (
 	"net/http"
 	"sync"
 	"sync/atomic"
+
+	"github.com/admitd/admit/internal/saturation"
 )
 
 // httpServer is an http.Server that can stop without failing a request.
@@ -40,7 +42,8 @@ func newHTTPServer(l net.Listener, h http.Handler, log *slog.Logger) *httpServer
 	return s
 }
 
-func (s *httpServer) countConn(_ net.Conn, state http.ConnState) {
+func (s *httpServer) countConn(c net.Conn, state http.ConnState) {
+	saturation.TrackIdle(c, state)
 	switch state {
 	case http.StateNew:
 		s.conns.Add(1)

@@ -11,6 +11,8 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/prometheus/client_golang/prometheus/promhttp"
+
+	"github.com/admitd/admit/internal/saturation"
 )
 
 // httpConnections limits the connections to the metrics and health endpoints.
@@ -42,7 +44,7 @@ func (p *Process) serveHTTP(reg *prometheus.Registry) {
 	srv := &http.Server{
 		Handler: mux, ErrorLog: slog.NewLogLogger(p.log.Handler(), slog.LevelWarn),
 		ReadHeaderTimeout: 5 * time.Second, ReadTimeout: 10 * time.Second, WriteTimeout: 30 * time.Second,
-		IdleTimeout: time.Minute, MaxHeaderBytes: maxHeaderBytes,
+		IdleTimeout: time.Minute, MaxHeaderBytes: maxHeaderBytes, ConnState: saturation.TrackIdle,
 	}
 	p.httpServer = srv
 	p.running.Go(func() {
