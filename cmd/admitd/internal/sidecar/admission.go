@@ -25,7 +25,7 @@ func (a *admission) Acquire(ctx context.Context, in *admitv1.AcquireRequest) (*a
 	if share.EligibleExactly(in) {
 		return a.spend(ctx, in, a.shares.Try(in))
 	}
-	if err := a.table.checkRoom(); err != nil {
+	if err := a.table.checkRoom(in.GetTenant()); err != nil {
 		return nil, err
 	}
 	asked := time.Now()
@@ -68,8 +68,10 @@ func (a *admission) acquireRest(ctx context.Context, in *admitv1.BatchAcquireReq
 
 // acquireAll sends a batch to the cluster, and tracks the permits that are granted.
 func (a *admission) acquireAll(ctx context.Context, in *admitv1.BatchAcquireRequest) (*admitv1.BatchAcquireResponse, error) {
-	if err := a.table.checkRoom(); err != nil {
-		return nil, err
+	for _, req := range in.GetRequests() {
+		if err := a.table.checkRoom(req.GetTenant()); err != nil {
+			return nil, err
+		}
 	}
 	asked := time.Now()
 	resp, err := a.up.batchAcquire(ctx, in)
@@ -132,7 +134,7 @@ func (a *admission) BatchRelease(ctx context.Context, in *admitv1.BatchReleaseRe
 
 // NextDue implements AdmissionServiceServer.
 func (a *admission) NextDue(ctx context.Context, in *admitv1.NextDueRequest) (*admitv1.NextDueResponse, error) {
-	if err := a.table.checkRoom(); err != nil {
+	if err := a.table.checkRoom(in.GetTenant()); err != nil {
 		return nil, err
 	}
 	asked := time.Now()

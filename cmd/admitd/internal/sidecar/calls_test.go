@@ -326,6 +326,18 @@ func TestCallsInFlightTakeNoRoomFromOthers(t *testing.T) {
 	})
 }
 
+func TestAFullSidecarServesOtherTenants(t *testing.T) {
+	onAMachine(t, Options{MaxPermits: 2}, func(t *testing.T, m *machine) {
+		w := m.worker()
+		w.acquire(t, work)
+		w.acquire(t, work)
+		w.acquire(t, &admitv1.AcquireRequest{Pool: "email", Tenant: "globex"})
+		if _, err := w.NextDue(t.Context(), &admitv1.NextDueRequest{Pool: "email"}); err != nil {
+			t.Errorf("a poll for every tenant: %v", err)
+		}
+	})
+}
+
 func TestLimits(t *testing.T) {
 	overloaded := func(t *testing.T, err error) {
 		t.Helper()
@@ -338,7 +350,7 @@ func TestLimits(t *testing.T) {
 		a := w.acquire(t, work)
 		w.acquire(t, work)
 		w.acquire(t, work)
-		_, err := w.NextDue(t.Context(), &admitv1.NextDueRequest{Pool: "email"})
+		_, err := w.NextDue(t.Context(), &admitv1.NextDueRequest{Pool: "email", Tenant: "acme"})
 		overloaded(t, err)
 		_, err = w.BatchAcquire(t.Context(), &admitv1.BatchAcquireRequest{Requests: []*admitv1.AcquireRequest{work}})
 		overloaded(t, err)

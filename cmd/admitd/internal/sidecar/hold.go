@@ -24,6 +24,8 @@ type hold struct {
 	id     uint64
 	token  string
 	worker *worker
+	// tenant is empty if the sidecar did not see the grant, or has restarted since.
+	tenant string
 	// ttl is the TTL of the latest grant or renewal. born is when the sidecar first saw the permit.
 	ttl  time.Duration
 	born time.Time

@@ -29,7 +29,7 @@ func TestTheScrape(t *testing.T) {
 		w.acquire(t, work)
 		leaves.acquire(t, work)
 		last := w.acquire(t, work)
-		if _, err := w.NextDue(t.Context(), &admitv1.NextDueRequest{Pool: "email"}); err == nil {
+		if _, err := w.NextDue(t.Context(), &admitv1.NextDueRequest{Pool: "email", Tenant: "acme"}); err == nil {
 			t.Error("a full sidecar accepted a poll")
 		}
 		if _, err := w.Release(t.Context(), &admitv1.ReleaseRequest{Token: last}); err != nil {

@@ -9,6 +9,7 @@ import (
 
 	"google.golang.org/protobuf/types/known/durationpb"
 
+	engine "github.com/admitd/admit/admission"
 	"github.com/admitd/admit/internal/agenda"
 	"github.com/admitd/admit/internal/saturation"
 	admitv1 "github.com/admitd/admit/proto/admit/v1"
@@ -25,6 +26,7 @@ type table struct {
 	// mu guards what follows, all holds and all workers.
 	mu       sync.Mutex
 	holds    map[string]*hold // by permit token
+	tenants  engine.Occupancy
 	renewals agenda.Agenda[*hold]
 	ends     agenda.Agenda[*hold]
 	// frozen means that the sidecar is stopping, so a closed connection does not mean a dead worker.
@@ -51,12 +53,14 @@ func newTable(opts Options, m *metrics) *table {
 	}
 }
 
-// checkRoom fails if MaxPermits are tracked. Calls in flight reserve nothing, and may take the table beyond that:
-// one tenant's idle polls would otherwise fill it for all.
-func (t *table) checkRoom() error {
+// checkRoom fails if MaxPermits are tracked, unless the tenant holds less than an equal share. Calls in flight reserve
+// nothing, or one tenant's idle polls would fill the table. So they can overshoot, and its overflow is as large again.
+func (t *table) checkRoom(tenant string) error {
+	limit := engine.TableLimit(int64(t.opts.MaxPermits))
+	limit.Overflow = limit.Rows
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	if t.full() {
+	if !t.tenants.Accepts(tenant, 1, limit) {
 		t.metrics.refuse("permits", saturation.Permits)
 		return errManyPermits
 	}
@@ -89,6 +93,9 @@ func (t *table) take(ctx context.Context, permit *admitv1.Permit, call grantTerm
 		return
 	}
 	if !known {
+		t.tenants.Add(h.tenant, -1)
+		h.tenant = permit.GetTenant()
+		t.tenants.Add(h.tenant, 1)
 		h.terms.keepLock, h.terms.keepKey = permit.GetHasLock(), call.claim
 	}
 	switch {
@@ -170,6 +177,7 @@ func (t *table) hold(token string, w *worker) *hold {
 		now := time.Now()
 		h = &hold{id: t.lastID, token: token, worker: w, born: now, until: now}
 		t.holds[token], w.holds[h] = h, struct{}{}
+		t.tenants.Add(h.tenant, 1)
 	}
 	return h
 }
@@ -248,6 +256,7 @@ func (t *table) drop(h *hold) {
 	t.ends.Set(h, time.Time{})
 	delete(h.worker.holds, h)
 	delete(t.holds, h.token)
+	t.tenants.Add(h.tenant, -1)
 	t.journal.delete(h.token)
 }
 
