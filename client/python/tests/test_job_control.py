@@ -81,6 +81,7 @@ def test_failure_codes(client):
         "cause": ("", caused(admit.Dead(), KeyError()), "KeyError"),
         "argument": ("", admit.Dead(ValueError()), "ValueError"),
         "bare": ("", admit.Dead("no such user"), "Dead"),
+        "exit": ("", SystemExit(2), "RuntimeError"),
         "cycle": ("", caused(cycle, cycle), "Dead"),
         "own": ("", admit.RpcError("UNKNOWN", "", ""), "RpcError"),
         "class": ("", type("Größe<T>", (Exception,), {})(), "Gr__e_T_"),

@@ -288,7 +288,10 @@ class _ThreadWorker(Worker):
         futures.wait(self._running, timeout, futures.FIRST_COMPLETED)
 
     async def _invoke(self, argument: Claim | list[Claim], claims: list[Claim]) -> None:
-        result = self._handler(argument)
+        try:
+            result = self._handler(argument)
+        except SystemExit as error:  # as from argparse, on one tenant's input; a signal never reaches this thread
+            raise RuntimeError(f"the handler called sys.exit({error.code!r})") from error
         if inspect.isawaitable(result):
             raise TypeError("the handler returned an awaitable; use AsyncClient")
         require_awaited(result)
