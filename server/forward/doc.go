@@ -10,7 +10,7 @@
 // never left this node, or the leader closed the stream cleanly without starting
 // it. After ErrLost the outcome is unknown. This package never sends a call twice.
 //
-// The files: forwarder.go and link.go are the sending side, receiver.go the
-// leader's. Every goroutine belongs to a Forwarder, whose Close waits for it, or to
-// the handler of a stream.
+// receiver.go is the leader's side, and the other files are the follower's. Every
+// goroutine belongs to a Forwarder, whose Close waits for it, or to the handler of a
+// stream.
 package forward

@@ -49,9 +49,9 @@ type link struct {
 	// gone is set once the link has shut down and accepts no calls.
 	gone   bool
 	lastID uint64
-	// queue holds the unsent calls in order.
-	queue []*pending
-	room  room
+	queue  queue
+	room   room
+	window window
 	// sent holds the calls that await a response. abandoned lists the IDs of cancelled calls that
 	// the leader has yet to be told of.
 	sent      map[uint64]*pending
@@ -127,7 +127,7 @@ func (l *link) enter(p *pending) error {
 	}
 	l.lastID++
 	p.frame.Id = l.lastID
-	l.queue = append(l.queue, p)
+	l.queue.push(p)
 	l.metrics.open.Inc()
 	l.notify()
 	return nil
@@ -143,7 +143,7 @@ func (l *link) part(p *pending) {
 func (l *link) abandon(p *pending) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if l.unqueueLocked(p) {
+	if l.queue.remove(p) {
 		l.finishLocked(p, nil, fmt.Errorf("%w: this node is stopping", ErrNotSent))
 	} else if l.sent[p.frame.Id] == p {
 		l.abandoned = append(l.abandoned, p.frame.Id)
@@ -157,7 +157,7 @@ func (l *link) leave(p *pending, why error) ([]byte, error) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	switch {
-	case l.unqueueLocked(p):
+	case l.queue.remove(p):
 		l.finishLocked(p, nil, why)
 	case l.sent[p.frame.Id] == p:
 		delete(l.sent, p.frame.Id)
@@ -166,15 +166,6 @@ func (l *link) leave(p *pending, why error) ([]byte, error) {
 		l.finishLocked(p, nil, fmt.Errorf("%w: %w", ErrLost, why))
 	}
 	return p.response, p.err
-}
-
-func (l *link) unqueueLocked(p *pending) bool {
-	i := slices.Index(l.queue, p)
-	if i < 0 {
-		return false
-	}
-	l.queue = slices.Delete(l.queue, i, i+1)
-	return true
 }
 
 func (l *link) finishLocked(p *pending, response []byte, err error) {
@@ -321,18 +312,17 @@ func (l *link) take(now time.Time) *forwardv1.ForwardRequest {
 		l.abandoned = l.abandoned[n:]
 		return req
 	}
-	if len(l.queue) == 0 {
+	if l.queue.empty() || l.window.full() {
 		return nil
 	}
-	req := &forwardv1.ForwardRequest{}
-	size, n := 0, 0
-	for ; n < len(l.queue) && n < batchCalls; n++ {
-		p := l.queue[n]
-		own := len(p.frame.Request)
-		if n > 0 && size+own > batchBytes {
+	req, size := &forwardv1.ForwardRequest{}, 0
+	for !l.queue.empty() && len(req.Calls) < batchCalls {
+		own := len(l.queue.peek().frame.Request)
+		if len(req.Calls) > 0 && size+own > batchBytes {
 			break
 		}
 		size += own
+		p := l.queue.pop()
 		if !p.deadline.IsZero() {
 			p.frame.Timeout = durationpb.New(max(p.deadline.Sub(now), 0))
 		}
@@ -340,8 +330,12 @@ func (l *link) take(now time.Time) *forwardv1.ForwardRequest {
 		l.sent[p.frame.Id] = p
 		l.room.dequeue(p)
 	}
-	clear(l.queue[:n]) // so that what was sent can be freed
-	l.queue = l.queue[n:]
+	if l.window.sent(len(req.Calls), size) {
+		l.lastID++
+		l.window.mark(l.lastID)
+		// Not last, because Go runs the newest goroutine ahead of those that wait.
+		req.Calls = slices.Insert(req.Calls, 0, &forwardv1.Call{Id: l.lastID})
+	}
 	return req
 }
 
@@ -358,6 +352,8 @@ func (l *link) receive(stream forwardv1.ForwardService_ForwardClient) error {
 			if p := l.sent[a.GetId()]; p != nil {
 				delete(l.sent, a.GetId())
 				l.finishLocked(p, a.GetResponse(), failureOf(a))
+			} else if l.window.answered(a.GetId()) {
+				l.notify()
 			}
 		}
 		l.mu.Unlock()
@@ -385,8 +381,8 @@ func (l *link) settle(why error) {
 		delete(l.sent, id)
 		l.finishLocked(p, nil, why)
 	}
-	l.abandoned = nil
-	if len(l.queue) > 0 {
+	l.abandoned, l.window = nil, window{}
+	if !l.queue.empty() {
 		l.notify()
 	}
 }
@@ -395,8 +391,7 @@ func (l *link) settle(why error) {
 func (l *link) refuse(why error) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	for _, p := range l.queue {
-		l.finishLocked(p, nil, why)
+	for !l.queue.empty() {
+		l.finishLocked(l.queue.pop(), nil, why)
 	}
-	l.queue = nil
 }

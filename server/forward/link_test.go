@@ -52,6 +52,24 @@ func bareLink() *link {
 	return &link{room: newRoom(), wake: make(chan struct{}, 1), sent: map[uint64]*pending{}, metrics: NewMetrics()}
 }
 
+// drain returns the messages for a leader that refuses each marker at once.
+func drain(l *link) (messages []*forwardv1.ForwardRequest) {
+	for req := l.take(time.Now()); req != nil; req = l.take(time.Now()) {
+		messages, l.window.markers = append(messages, req), nil
+	}
+	return messages
+}
+
+// callsIn counts a message's calls, without its marker.
+func callsIn(l *link, req *forwardv1.ForwardRequest) (n int) {
+	for _, c := range req.GetCalls() {
+		if l.sent[c.GetId()] != nil {
+			n++
+		}
+	}
+	return n
+}
+
 func TestALinkTakesSoMuch(t *testing.T) {
 	l := bareLink()
 	enter := func(bytes int) error {
@@ -77,8 +95,7 @@ func TestALinkTakesSoMuch(t *testing.T) {
 		t.Errorf("got %v beyond the calls", err)
 	}
 	// What is sent makes room for bytes, not for calls.
-	for l.take(time.Now()) != nil {
-	}
+	drain(l)
 	if _, ok := l.room.bytes.Enter("", "", maxQueuedBytes); !ok {
 		t.Error("bytes that were sent still count")
 	}
@@ -124,8 +141,8 @@ func TestAMessageHoldsSoMuch(t *testing.T) {
 		}
 	}
 	var got []int
-	for req := l.take(time.Now()); req != nil; req = l.take(time.Now()) {
-		got = append(got, len(req.GetCalls()))
+	for _, req := range drain(l) {
+		got = append(got, callsIn(l, req))
 	}
 	if fmt.Sprint(got) != "[1 2 1]" {
 		t.Errorf("messages have %v calls", got)
@@ -138,11 +155,11 @@ func TestAMessageHoldsSoMuch(t *testing.T) {
 		t.Fatal(err)
 	}
 	ended, called := 0, 0
-	for req := l.take(time.Now()); req != nil; req = l.take(time.Now()) {
+	for _, req := range drain(l) {
 		if size := proto.Size(req); size > 4<<20 || len(req.GetAbandoned()) > batchCalls {
 			t.Errorf("a message of %d bytes ends %d calls", size, len(req.GetAbandoned()))
 		}
-		ended, called = ended+len(req.GetAbandoned()), called+len(req.GetCalls())
+		ended, called = ended+len(req.GetAbandoned()), called+callsIn(l, req)
 	}
 	if ended != 2*batchCalls+1 || called != 1 {
 		t.Errorf("%d were ended, %d called", ended, called)

@@ -177,7 +177,8 @@ type Call struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// Identifies the call on this stream. IDs increase.
 	Id uint64 `protobuf:"varint,1,opt,name=id,proto3" json:"id,omitempty"`
-	// The full name of the method, such as `/admit.v1.AdmissionService/Acquire`.
+	// The full name of the method, such as `/admit.v1.AdmissionService/Acquire`. The
+	// follower paces a flood with calls that have none, which the leader refuses at once.
 	Method string `protobuf:"bytes,2,opt,name=method,proto3" json:"method,omitempty"`
 	// The request, encoded.
 	Request []byte `protobuf:"bytes,3,opt,name=request,proto3" json:"request,omitempty"`
