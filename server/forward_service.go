@@ -99,6 +99,7 @@ type dispatcher struct {
 	server  *grpc.Server
 	gate    checkpoint
 	limiter *limiter.Limiter
+	waits   waitLimit
 	// around is the interceptor chain for forwarded calls.
 	around  grpc.UnaryServerInterceptor
 	traces  *tracing.Tracer
@@ -113,7 +114,7 @@ type boundMethod struct {
 
 func newDispatcher(g *grpc.Server, gate checkpoint, limiter *limiter.Limiter, waits waitLimit, log *slog.Logger, traces *tracing.Tracer) *dispatcher {
 	return &dispatcher{
-		server: g, gate: gate, limiter: limiter, around: forwardedChain(log, traces, waits), traces: traces, codec: newMarkingCodec(), methods: make(map[string]boundMethod),
+		server: g, gate: gate, limiter: limiter, waits: waits, around: forwardedChain(log, traces, waits), traces: traces, codec: newMarkingCodec(), methods: make(map[string]boundMethod),
 	}
 }
 
@@ -122,7 +123,11 @@ func (d *dispatcher) RegisterService(desc *grpc.ServiceDesc, service any) {
 	guarded := *desc
 	guarded.Methods = slices.Clone(desc.Methods)
 	for i, m := range desc.Methods {
-		d.methods["/"+desc.ServiceName+"/"+m.MethodName] = boundMethod{service, m}
+		name := "/" + desc.ServiceName + "/" + m.MethodName
+		d.methods[name] = boundMethod{service, m}
+		if uploadMethods[name] {
+			m.Handler = d.countUploads(m.Handler)
+		}
 		guarded.Methods[i].Handler = d.gate.beforeDecoding(m.Handler)
 	}
 	d.server.RegisterService(d.limiter.Around(&guarded), service)

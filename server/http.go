@@ -171,6 +171,11 @@ func (h *httpAPI) serve(w http.ResponseWriter, r *http.Request, method string) e
 	if r.URL.Path == envoyJSONPath {
 		return h.serveEnvoyJSON(w, r)
 	}
+	wait, err := h.enterUpload(ctx, method, r.ContentLength)
+	if err != nil {
+		return err
+	}
+	defer h.server.api.waits.Leave(wait) // the body is held until then
 	h.routes[method].ServeHTTP(capture, r)
 	return capture.err()
 }

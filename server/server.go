@@ -44,9 +44,9 @@ const (
 	// streamWorkers is the number of reused handler goroutines, which saves growing a new stack for
 	// each call. Further calls, such as long polls, get a goroutine each.
 	streamWorkers = 256
-	// The HTTP/2 flow-control windows are fixed, or gRPC would ping on each incoming message to size them. They
-	// are large, so that a distant caller seldom waits for window updates.
-	streamWindow      = 1 << 20
+	// The HTTP/2 flow-control windows are fixed, or gRPC would ping on each incoming message to size them. A stream's
+	// window is what gRPC buffers of a request that the node has not counted yet. It grows for a message that is being read.
+	streamWindow      = largeRequestBytes
 	connectionWindow  = maxReceiveBytes
 	connectTimeout    = 10 * time.Second
 	keepaliveInterval = time.Minute

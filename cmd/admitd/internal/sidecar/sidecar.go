@@ -30,7 +30,7 @@ import (
 // These transport limits match those of a node.
 const (
 	maxReceiveBytes = 4 << 20
-	streamWindow    = 1 << 20
+	streamWindow    = 128 << 10
 	maxHeaderBytes  = 16 << 10
 	// maxStreams limits the concurrent streams of one connection.
 	maxStreams = 1024
