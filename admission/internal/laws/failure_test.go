@@ -27,6 +27,11 @@ type failure struct {
 
 var failureKinds = []failure{
 	{name: "errors", end: endAs(admission.OutcomeFailed)},
+	{name: "errors at no cost", end: func(r *neighbourRun, op *admission.Release) {
+		op.ActualCost = 0
+		endAs(admission.OutcomeFailed)(r, op)
+	}},
+	{name: "work that is handed back", end: endAs(admission.OutcomeNotStarted)},
 	{name: "dead letters", end: endAs(admission.OutcomeDead)},
 	{name: "429s without a name", end: throttledBy(""), pausesPool: true},
 	{name: "429s of a POOL bucket", bucket: ampleBucket(admission.ScopePool, ""), end: throttledBy(named), pausesPool: true},
