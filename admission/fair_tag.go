@@ -91,12 +91,13 @@ func (s *scheduler) charge(f *flow, k classKind, amount int64, outOfTurn bool) {
 	s.beginRound(c)
 	c.Serve(tag, s.polledIn(f.track))
 	s.limitSavedTurns(f.track, c, tag)
-	c.sample(amount)
+	c.sample(f.typical(amount))
 	tracks := len(f.lane.tracks) > 1 && !outOfTurn
 	if tracks {
 		f.lane.clocks[k] = max(f.lane.clocks[k], s.sharedTime(c))
 	}
-	s.advanceTag(f, k, tag, s.spendCredit(f, amount))
+	least := min(amount, f.leastAmount())
+	s.advanceTag(f, k, tag, least+s.spendCredit(f, amount-least))
 	if tracks {
 		s.advanceSiblings(c)
 		s.keepOrder(f, k)

@@ -46,6 +46,24 @@ func (f *flow) amountOf(u *limit.Usage, k classKind) int64 {
 	return fairqueue.Unit
 }
 
+// typical returns what a grant of this amount is likely to count as once it is corrected.
+func (f *flow) typical(amount int64) int64 {
+	if f.row.estimate == 0 || !f.lane.pool.featureLevel.has(refundsKeepPace) {
+		return amount
+	}
+	return min(amount, f.row.estimate)
+}
+
+// leastAmount is the part of a grant that neither credit nor a refund pays for: half of what the flow's grants have
+// counted as. Without it, a flow whose estimates are far too high could hold the virtual time still, and so keep every
+// arrival waiting.
+func (f *flow) leastAmount() int64 {
+	if !f.lane.pool.featureLevel.has(refundsKeepPace) {
+		return 0
+	}
+	return (f.row.estimate + 1) / 2
+}
+
 // spendCredit pays an amount from the flow's credit (refunds that its tag could not take; see correct) as far as
 // possible, and returns the rest.
 func (s *scheduler) spendCredit(f *flow, amount int64) int64 {
@@ -63,9 +81,14 @@ func (p *permitRow) billedIn(u FairnessUnit) bool {
 
 // billCost corrects the flow's fair-queue tag by the difference between a permit's actual and estimated cost.
 func (s *scheduler) billCost(p *permitRow, actual int64) {
-	if p.billedIn(UnitCost) {
-		s.correct(p, costAmount(actual)-costAmount(p.Cost))
+	if !p.billedIn(UnitCost) {
+		return
 	}
+	if f := p.flow; (actual < p.Cost || f.row.estimate > 0) && f.lane.pool.featureLevel.has(refundsKeepPace) {
+		row := s.writeFlow(f)
+		row.estimate = fairqueue.MovingAverage(row.estimate, costAmount(actual))
+	}
+	s.correct(p, costAmount(actual)-costAmount(p.Cost))
 }
 
 // billRenewal, with UnitTime, advances the flow's fair-queue tag by the time that a permit has been held beyond
@@ -94,7 +117,7 @@ func (c *counters) heldMicros(p *permitRow) int64 {
 }
 
 // correct adds amount, which is negative for a refund, to the tag that a permit was charged to. A tag
-// cannot fall below the virtual time, so the rest of a refund is kept as credit for the next grants. A flow that
+// cannot fall below the virtual time, nor undo leastAmount, so the rest of a refund is kept as credit for the next grants. A flow that
 // has lost its tag (see keepsTag) gets no refund.
 func (s *scheduler) correct(p *permitRow, amount int64) {
 	f, k := p.flow, entitled
@@ -118,7 +141,7 @@ func (s *scheduler) correct(p *permitRow, amount int64) {
 		return
 	}
 	weight, row := f.tenant.config.weight, s.writeFlow(f)
-	back := min(-amount/weight, tag-max(c.Floor(), 1))
+	back := min(-amount/weight, max(tag-max(c.Floor(), 1)-f.leastAmount()/weight, 0))
 	row.tags[k] = tag - back
 	row.credit = min(row.credit-amount-back*weight, maxLead)
 	c.RaiseTop(row.tags[k])

@@ -41,3 +41,57 @@ func TestWorkThatFailsForFreeUsesItsTurn(t *testing.T) {
 		})
 	}
 }
+
+// A tenant with a backlog estimates 1,000 for work that costs 50, and its first 40 jobs end together.
+func TestRefundsDoNotKeepAnArrivalWaiting(t *testing.T) {
+	for name, c := range map[string]struct {
+		level       FeatureLevel
+		running     int // the backlog's jobs that run at once
+		least, most int // its claims before the arrival's
+	}{
+		"one at a time":       {Level10, 1, 0, 2},
+		"ten at a time":       {Level10, 10, 0, 2},
+		"replayed at level 9": {Level9, 1, 100, 200},
+	} {
+		t.Run(name, func(t *testing.T) {
+			var policy PoolPolicy
+			policy.Fairness.Unit = UnitCost
+			s := tellAt(t, c.level, policy)
+			s.quick = true
+			plan := func(tenant string, n int) {
+				for i := range n {
+					job := in(0, tenant, fmt.Sprint(i))
+					job.Cost = 1000
+					s.plan(job)
+				}
+			}
+			finish := func(claims []Claim) {
+				for _, claim := range claims {
+					s.release(claim.Permit.Token, func(r *Release) { r.ActualCost = 50 })
+				}
+			}
+			var running []Claim
+			next := func() string {
+				if len(running) == c.running {
+					finish(running[:1])
+					running = running[1:]
+				}
+				running = append(running, s.poll(1)...)
+				return running[len(running)-1].Permit.Tenant
+			}
+			plan("batch", 300)
+			finish(s.poll(40))
+			for range 10 {
+				next()
+			}
+			plan("quiet", 1)
+			passed := 0
+			for passed < 200 && next() == "batch" {
+				passed++
+			}
+			if passed < c.least || passed > c.most {
+				t.Errorf("%d jobs passed the arrival, want %d to %d", passed, c.least, c.most)
+			}
+		})
+	}
+}

@@ -159,6 +159,7 @@ var ruleLevels = [ruleCount]FeatureLevel{
 	missedKeepsLock:       Level10,
 	recordDelays:          Level10,
 	failuresKeepTurn:      Level10,
+	refundsKeepPace:       Level10,
 }
 
 // has reports whether a rule applies at this level.

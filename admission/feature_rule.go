@@ -310,6 +310,9 @@ const (
 	recordDelays
 	// failuresKeepTurn: with UnitCost, only work that is done, or held no slot, gets a refund of its fair-queue tag.
 	failuresKeepTurn
+	// refundsKeepPace: each grant advances its flow's tag by at least half of the flow's average, whatever is refunded, and
+	// with UnitCost an arrival starts one typical actual cost above the virtual time.
+	refundsKeepPace
 
 	ruleCount
 )

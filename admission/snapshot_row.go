@@ -221,7 +221,8 @@ type FlowRow struct {
 	// uses several tracks to one fair share.
 	Totals [2]int64
 	// Credit is what fair queueing overcharged the flow and could not refund; it pays for the flow's next grants.
-	// Estimate is the expected slot time of the flow's permits, in microseconds. See fair_unit.go.
+	// Estimate is the moving average of its grants' corrected amounts: slot time in microseconds, or with UnitCost the
+	// actual costs since one was below its estimate. See fair_unit.go.
 	Credit, Estimate int64
 	// Marks are how far the flow has used each bucket under fairness.protect, by front.name.
 	Marks Amounts

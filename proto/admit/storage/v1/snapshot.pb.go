@@ -2229,7 +2229,8 @@ type DemandRow struct {
 	// weight. It pays for the next grants. Level 2.
 	Credit int64 `protobuf:"varint,12,opt,name=credit,proto3" json:"credit,omitempty"`
 	// How long its permits are expected to last, in microseconds, for the fairness unit TIME. Level
-	// 2.
+	// 2. For COST, from level 10, the average of its actual costs in 1,024ths,
+	// once one was below its estimate.
 	Estimate int64 `protobuf:"varint,13,opt,name=estimate,proto3" json:"estimate,omitempty"`
 	// For fairness.protect: its use of each POOL bucket divided by its weight, as packed
 	// admission.Amounts. See admission/fair_protect.go. Level 2.
