@@ -34,6 +34,10 @@ const maxEarlierGrants = 8
 type charge struct {
 	earlier *charge
 	work    client.Work
+	// first is set if no other limit has followed the earlier one. A grant pays towards one piece of work, so a handler
+	// that passes a limit several times pays in full from the second.
+	first    bool
+	followed atomic.Bool
 	// granted is set before the handler runs, unless the limit failed open.
 	granted bool
 	// Later limits set these flags, possibly from other goroutines. refused means that a later limit refused the
@@ -55,6 +59,7 @@ func withCharge(ctx context.Context, target string, w *client.Work) (context.Con
 	}
 	c := &charge{work: *w}
 	c.earlier, _ = ctx.Value(chargeKey{target}).(*charge)
+	c.first = c.earlier != nil && !c.earlier.followed.Swap(true)
 	return context.WithValue(ctx, chargeKey{target}, c), c
 }
 
@@ -68,7 +73,8 @@ func (c *charge) samePayer(other *charge) bool {
 
 // earlierGrants describes the request's latest grants in the same pool and tenant, so that a shared bucket is charged once.
 func (c *charge) earlierGrants() (grants []*admitv1.EarlierGrant) {
-	for e := c.earlier; e != nil && len(grants) < maxEarlierGrants; e = e.earlier {
+	for later := c; later.first && len(grants) < maxEarlierGrants; later = later.earlier {
+		e := later.earlier
 		if !e.granted || e.waived.Load() || !c.samePayer(e) {
 			continue
 		}

@@ -91,6 +91,7 @@ func TestGoStackedLimits(t *testing.T) {
 		"refused":       {[]call{{"/a", 11}}, 10},
 		"other-request": {[]call{{"/b", 10}}, 9},
 		"after-work":    {[]call{{"/a", 2}, {"/a", 10}}, 8},
+		"repeated":      {[]call{{"/a", 1}, {"/a", 1}, {"/a", 1}, {"/a", 10}}, 7},
 	} {
 		limit := middleware.UnaryServerInterceptor(d.admin, func(_ context.Context, _ string, cost any) client.Work {
 			return client.Work{Pool: "api", Tenant: tenant, Cost: cost.(int64)}

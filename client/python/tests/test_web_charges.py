@@ -132,6 +132,35 @@ def test_a_function_that_a_view_calls_twice_is_charged_twice(admit_node: Any) ->
     assert (app.test_client().get("/").status_code, charged(client)) == (200, 2)
 
 
+@pytest.mark.parametrize("rate_only", [False, True])
+def test_a_limit_on_every_route_pays_for_one_call_of_a_function(admit_node: Any, rate_only: bool) -> None:
+    client, app = admit_node(POLICY).client, flask.Flask(__name__)
+    limited = admit.flask.limit(client, "api", tenant=lambda: "acme", rate_only=rate_only)(lambda: "ok")
+    app.add_url_rule("/", "view", lambda: limited() and limited() and limited())
+    app.dispatch_request = admit.flask.limit(client, "api", tenant=lambda: "acme")(app.dispatch_request)
+    assert (app.test_client().get("/").status_code, charged(client)) == (200, 3)
+
+
+@in_event_loop
+async def test_an_outer_limit_pays_for_one_of_several_calls_at_once(admit_node: Any) -> None:
+    node = admit_node(POLICY)
+
+    async def look_up(_scope: Any, _receive: Any, send: Any) -> None:
+        await send({"type": "http.response.start", "status": 200, "headers": []})
+        await send({"type": "http.response.body"})
+
+    async with admit.AsyncClient(node.address) as client:
+        inner = asgi.AdmitMiddleware(look_up, client=client, pool="api", tenant=lambda _: "acme")
+
+        async def bulk(scope: Any, receive: Any, send: Any) -> None:
+            await asyncio.gather(*(inner(scope, asyncio.Event().wait, asyncio.Queue().put) for _ in range(3)))
+            await look_up(scope, receive, send)
+
+        outer = asgi.AdmitMiddleware(bulk, client=client, pool="api", tenant=lambda _: "acme")
+        await outer(dict(SCOPE), asyncio.Event().wait, asyncio.Queue().put)
+    assert charged(node.client) == 3
+
+
 @pytest.mark.parametrize("dependency", [False, True])
 @in_event_loop
 async def test_fastapi_charges_stacked_limits_once(admit_node: Any, dependency: bool) -> None:

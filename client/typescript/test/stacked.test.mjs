@@ -58,3 +58,19 @@ test('a handler that is called again with the same request is charged again', as
   for (let i = 0; i < 2; i++) await (await handler(request)).text();
   assert.equal(await charged('api', 'again'), 2);
 });
+
+for (const atOnce of [false, true]) {
+  test(`an outer limit pays for one call of a limited function, also of calls at once: ${atOnce}`, async () => {
+    const tenant = `bulk-${atOnce}`;
+    const limit = () => admission(client, 'api', () => ({ tenant }));
+    const lookUp = limit()(ok);
+    const bulk = limit()(async (request) => {
+      const call = async () => (await lookUp(request)).text();
+      if (atOnce) await Promise.all([call(), call(), call()]);
+      else for (let i = 0; i < 3; i++) await call();
+      return ok();
+    });
+    await (await bulk(new Request('http://localhost'))).text();
+    assert.equal(await charged('api', tenant), 3);
+  });
+}

@@ -116,7 +116,7 @@ class Gate:
         fields = {**parsed, "pool": self._pool, "tenant": name}
         if self._report_limits:
             fields["report_limits"] = True
-        if earlier := stacked.earlier_grants(self._pool, name):
+        if earlier := stacked.take_earlier_grants(self, self._pool, name):
             fields["earlier_grants"] = earlier
         try:
             permit = await self._admit_in_turn(fields, caller_left)
@@ -124,7 +124,7 @@ class Gate:
             stacked.refund(self._pool, name)
             raise
         if permit:
-            stacked.add(permit, fields, self.rate_only)
+            stacked.add(self, permit, fields, self.rate_only)
         return permit
 
     async def _admit_in_turn(self, fields: dict[str, Any], caller_left: Callable[[], bool] | None) -> Permit | None:

@@ -16,7 +16,7 @@ import { checkSettings, type Description, EXEMPT, type MiddlewareOptions, type R
 import { Breaker, type Stats } from './outage';
 import type { Refusals } from './refusals';
 import { Silence, SilenceWatch } from './silence';
-import type { Stacked } from './stacked';
+import { type Stacked, toEarlierGrant } from './stacked';
 
 const FAIL_OPEN_TIMEOUT_MS = 250;
 /** The abort reason of an Acquire whose result is not needed any more. It is shared, because an error is slow to create. */
@@ -115,13 +115,14 @@ export class Gate {
   }
 
   private async admitStacked(request: object, options: PermitOptions, left: AbortSignal): Promise<Verdict> {
-    const earlierGrants = this.stacked.earlierGrants(request, this.pool, options.tenant);
+    const earlier = this.stacked.takeEarlier(request, this, this.pool, options.tenant);
+    const earlierGrants = earlier.map(toEarlierGrant);
     let verdict: Verdict | undefined;
     try {
       return (verdict = await this.admit(earlierGrants.length > 0 ? Object.assign({ earlierGrants }, options) : options, left));
     } finally {
       if (verdict?.action !== 'serve') this.stacked.refund(request, this.pool, options.tenant);
-      else if (verdict.hold) this.stacked.add(request, verdict.hold, options);
+      else if (verdict.hold) this.stacked.add(request, earlier, { limit: this, hold: verdict.hold, options });
     }
   }
 

@@ -6,7 +6,12 @@ import type { Hold } from './hold';
 /** The most that an Acquire may list. */
 const MAX_EARLIER_GRANTS = 8;
 
-type Granted = { hold: Hold; options: PermitOptions };
+/** A grant to a request, with the limit that made it. */
+export type Granted = { limit: object; hold: Hold; options: PermitOptions };
+
+export function toEarlierGrant({ options: { category = '', cost, costs = {}, keys = {}, rateOnly = false } }: Granted): EarlierGrant {
+  return { category, cost, costs, keys, rateOnly };
+}
 
 /** The permits that requests got from several limits, on the way to their handlers. */
 export class Stacked {
@@ -14,22 +19,22 @@ export class Stacked {
   /** Unlike `holds`, these are kept after the request's work has begun. */
   private readonly grants = new WeakMap<object, Granted[]>();
 
-  add(request: object, hold: Hold, options: PermitOptions): void {
-    this.holds.set(request, [...(this.holds.get(request) ?? []), hold]);
-    this.grants.set(request, [...this.held(request), { hold, options }]);
+  /**
+   * Returns the grants that the request has for the same work in this pool and tenant, so that a shared bucket is charged once.
+   * A grant pays towards one piece of work. So those before a grant that has ended, or before one of the same `limit`, are used
+   * up, and no other limit gets any until `add` puts them back.
+   */
+  takeEarlier(request: object, limit: object, pool: string, tenant: string): Granted[] {
+    const all = this.grants.get(request);
+    if (!all) return [];
+    const own = all.filter(({ hold }) => hold.permit.pool === pool && hold.permit.tenant === tenant);
+    this.grants.set(request, all.filter((grant) => !own.includes(grant)));
+    return own.slice(own.findLastIndex((grant) => !grant.hold.held || grant.limit === limit) + 1).slice(-MAX_EARLIER_GRANTS);
   }
 
-  /** Describes the request's latest grants in this pool and tenant, so that a shared bucket is charged once. */
-  earlierGrants(request: object, pool: string, tenant: string): EarlierGrant[] {
-    return this.held(request)
-      .filter(({ hold }) => hold.permit.pool === pool && hold.permit.tenant === tenant)
-      .slice(-MAX_EARLIER_GRANTS)
-      .map(({ options: { category = '', cost, costs = {}, keys = {}, rateOnly = false } }) => ({ category, cost, costs, keys, rateOnly }));
-  }
-
-  /** A permit that has ended was refunded, or paid for other work, such as an earlier call of the same handler. */
-  private held(request: object): Granted[] {
-    return this.grants.get(request)?.filter(({ hold }) => hold.held) ?? [];
+  add(request: object, earlier: Granted[], grant: Granted): void {
+    this.holds.set(request, [...(this.holds.get(request) ?? []), grant.hold]);
+    this.grants.set(request, [...(this.grants.get(request) ?? []), ...earlier, grant]);
   }
 
   /** The request's work has begun, so its permits stay charged. */
