@@ -1,6 +1,7 @@
 package conformance
 
 import (
+	"slices"
 	"testing"
 	"time"
 
@@ -248,6 +249,10 @@ func groupOfMisses(f *fixture) {
 	f.do(command{Op: "work", ID: "worker", Concurrency: 1}, "job#1 started")
 	f.finish("job#1", "nothing")
 	f.stopWorker()
+	if slices.Contains(f.cmd.Args, pythonDir+"tests/conformance_driver.py") {
+		f.expectEntry("job", "QUEUED FAILED") // a task group has cancelled the rest of the work
+		return
+	}
 	f.expectEntry("job", "gone")
 }
 

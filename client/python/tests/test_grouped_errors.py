@@ -26,7 +26,7 @@ ERRORS = pytest.mark.parametrize(
     [
         (group(DOWN, admit.Dead(), admit.NotStarted()), "NOT_STARTED"),
         (group(DOWN, admit.Dead()), "DEAD"),
-        (group(admit.NothingFound(), group(admit.NothingFound())), "DONE"),
+        (group(admit.NothingFound(), group(admit.NothingFound())), "FAILED"),  # a task group cancels the rest
         (admit.Snooze(60), "SNOOZED"),
         (group(admit.NothingFound(), admit.Snooze(60)), "SNOOZED"),
         (group(admit.Snooze(60), DOWN), "FAILED"),
@@ -58,7 +58,7 @@ def test_of_one_job_of_a_batch(fake_cluster, error, outcome):
 
 @ERRORS
 def test_of_a_batch(fake_cluster, error, outcome):
-    if isinstance(error, ExceptionGroup) and outcome == "DEAD":  # it does not say which job is dead
+    if isinstance(error, ExceptionGroup) and outcome in ("DEAD", "SNOOZED"):  # it does not say for which job
         outcome = "FAILED"
     assert fake_cluster.work_once("work_batches", raising(error)) == f"a:{outcome} b:{outcome}"
 

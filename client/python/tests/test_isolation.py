@@ -10,6 +10,7 @@ from contextlib import suppress
 from multiprocessing.pool import ThreadPool
 
 import pytest
+from concurrency import in_event_loop
 from fake_cluster import FakeCluster
 
 import admit
@@ -72,6 +73,17 @@ def in_forgotten_thread(job: admit.Claim) -> None:
         pool.submit(job.check)
 
 
+def in_queue_consumer(job: admit.Claim) -> None:
+    survived = threading.Event()
+
+    def consume() -> None:
+        catch_errors(job)
+        survived.set()
+
+    threading.Thread(target=consume).start()
+    assert survived.wait(10)
+
+
 def in_task_group(job: admit.Claim) -> None:
     async def main() -> None:
         async with asyncio.TaskGroup() as tasks:
@@ -94,6 +106,7 @@ def with_an_error(job: admit.Claim) -> None:
         (skip, "DONE"),
         (fail, "DONE"),
         (in_forgotten_thread, "DONE"),
+        (in_queue_consumer, "DONE"),
         (catch_errors, "CANCELLED"),
         (in_thread_pool, "CANCELLED"),
         (in_multiprocessing_thread, "CANCELLED"),
@@ -189,6 +202,20 @@ def test_the_stop_of_a_job_outside_the_batch_spends_attempts(fake_cluster: FakeC
     other = make_claim("other")
     other._ask_to_stop("CANCELLED")
     assert releases(fake_cluster, lambda _: other.check()) == "a:FAILED b:FAILED"
+
+
+@in_event_loop
+async def test_only_the_handlers_own_task_passes_except_exception() -> None:
+    job = make_claim("a")
+    job._start_job()
+    job._ask_to_stop("CANCELLED")
+
+    async def send() -> None:
+        job.check()
+
+    assert [isinstance(error, Exception) for error in await asyncio.gather(send(), return_exceptions=True)] == [True]
+    with pytest.raises(admit.LeaseLost), suppress(Exception):
+        await send()
 
 
 def test_an_acquired_permit_raises_an_ordinary_error(client: admit.Client) -> None:

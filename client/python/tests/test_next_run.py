@@ -13,7 +13,6 @@ from test_grouped_errors import group, raising
 import admit
 from admit.testing import make_claim
 from admit.v1.admission_service_pb2 import ReleaseRequest
-from admit.v1.permit_pb2 import FINDING_MISS
 
 LATER = datetime(2100, 1, 1, 9, tzinfo=timezone(timedelta(hours=-5)))
 MINUTE = timedelta(minutes=1)
@@ -66,11 +65,6 @@ def test_each_job_of_a_batch_has_its_own_next_run(fake_cluster: FakeCluster, sen
     fake_cluster.due = list("abcde")
     assert fake_cluster.work_once("work_batches", handler) == "a:DONE b:DONE c:SNOOZED d:FAILED e:SNOOZED"
     assert [next_run(sent[key]) for key in "abcde"] == [LATER, LATER, timedelta(), None, MINUTE]
-
-
-def test_a_group_of_only_nothing_found_is_a_miss(fake_cluster: FakeCluster, sent: Any, caplog: Any) -> None:
-    fake_cluster.work_once("work", raising(group(admit.NothingFound(), admit.NothingFound())))
-    assert (sent["a"].result, caplog.text) == (FINDING_MISS, "")
 
 
 @pytest.mark.parametrize(

@@ -7,7 +7,6 @@ from typing import Any, NoReturn
 from ._errors import NothingFound, NotStarted, as_ordinary
 from ._leases import Leases
 from ._options import ClaimOptions, check_type, for_proto, parse
-from ._outcome import deciding_error
 from ._permit import Claim
 from ._renewer import MAX_BATCH
 from ._worker import process_name
@@ -41,7 +40,7 @@ async def claim(leases: Leases, pool: str, size: int, options: Mapping[str, Any]
 
 def block_error(error: BaseException) -> BaseException:
     """Return the outcome of a block that raised `error`. NothingFound would complete the jobs that it never reached."""
-    if isinstance(deciding_error(error), NothingFound):
+    if isinstance(error, NothingFound):
         return TypeError("NothingFound left a claim block; pass it to one claim's fail")
     return error
 

@@ -98,8 +98,8 @@ class ScheduleError(AdmitError):
 class LeaseLost(BaseException):
     """The work must stop. `reason` is EXPIRED, MAX_HOLD, REVOKED, CANCELLED, DRAINED or CLOSED.
 
-    From a job's `check`, it passes `except Exception`, as asyncio's cancellation does. From an acquired permit, a
-    `claim` block, another process or a thread of `multiprocessing`'s ThreadPool, it is also an AdmitError.
+    From a job's `check` in the handler's own thread or task, it passes `except Exception`, as asyncio's cancellation
+    does. Anywhere else, and when it leaves a `claim` block, it is also an AdmitError.
     """
 
     _token: str | None = None  # of the permit whose work it stopped

@@ -16,7 +16,8 @@ from .v1 import permit_pb2 as pb
 def deciding_error[E: BaseException | None](error: E) -> E | Exception:
     """Return the member of an exception group that selects its outcome, or else the error itself.
 
-    Snooze and NothingFound select it only if no member is a failure, which they would hide.
+    A Snooze selects it only if no member is a failure, which it would hide. NothingFound never does, because a task
+    group has cancelled the rest of the work.
     """
     if not isinstance(error, BaseExceptionGroup):
         return error
@@ -26,10 +27,15 @@ def deciding_error[E: BaseException | None](error: E) -> E | Exception:
             if isinstance(member, kind):
                 return member
     snoozes = [member for member in members if isinstance(member, Snooze)]
-    misses = [member for member in members if isinstance(member, NothingFound)]
-    if len(snoozes) + len(misses) < len(members):
-        return error
-    return min(snoozes, key=Snooze._remaining) if snoozes else misses[0]
+    if snoozes and all(isinstance(member, Snooze | NothingFound) for member in members):
+        return min(snoozes, key=Snooze._remaining)
+    return error
+
+
+def outcome_error(error: BaseException | None, shared: bool) -> BaseException | None:
+    """Like `deciding_error`, but a group's Dead or Snooze does not stand for several jobs, as it concerns only one."""
+    deciding = deciding_error(error)
+    return error if shared and isinstance(deciding, Dead | Snooze) else deciding
 
 
 def _members(error: BaseException | None) -> list[BaseException | None]:
@@ -56,7 +62,7 @@ def _unreached(batch: Sequence[Permit], error: BaseException | None) -> set[Perm
 
     Such a handler has left its loop early. One that skips the stopped job and goes on checks the others too.
     """
-    finished = isinstance(deciding_error(error), NothingFound | None)
+    finished = isinstance(error, NothingFound | None)
     if not finished or not any(p._unfinished and not p._has_result() for p in batch):
         return set()
     return {permit for permit in batch if not permit._checked and not permit._has_result()}
@@ -82,15 +88,14 @@ def outcome_fields(
 ) -> dict[str, Any]:
     """Return the fields of the ReleaseRequest after work that raised `error`.
 
-    `shared` means that the error stands for several jobs. A refusal to schedule, or a `Dead` within a group, does not
-    say which is dead, so all are retried. `interrupted` means that another job's stop ended the work.
+    `shared` means that the error stands for several jobs. A refusal to schedule does not say which is dead, so all are
+    retried. `interrupted` means that another job's stop ended the work.
     """
     if permit._failure is not None:  # not a truth test: an exception that defines __len__ can be falsy
         error, shared, interrupted = permit._failure, False, False
     if isinstance(permit, Claim) and not shared and refused_permanently(error):
         error = Dead(error)
-    if not (shared and isinstance(deciding_error(error), Dead)):
-        error = deciding_error(error)
+    error = outcome_error(error, shared)
     if permit._done:
         error = error if isinstance(error, NothingFound) else None
     elif permit._unfinished and isinstance(error, NothingFound | None):

@@ -1,12 +1,12 @@
 """Permits and claims, as the work sees them."""
 
+import asyncio
 import math
 import os
 import threading
 import time
 from collections.abc import Callable, Mapping, Sequence
 from datetime import UTC, datetime
-from multiprocessing.dummy import DummyProcess
 from typing import Any
 
 from ._errors import AdmitError, LeaseLost, PermitLost
@@ -18,6 +18,15 @@ from .v1.admission_service_pb2 import ReleaseRequest
 from .v1.shedding_pb2 import Shedding
 
 _LATE_COSTS_FOR = 600.0  # the longest that the cluster remembers a permit that has ended
+
+
+def _running_code() -> tuple[int, int, int]:
+    """Identify the process, thread and asyncio task that call it."""
+    try:
+        task = asyncio.current_task()
+    except RuntimeError:  # no event loop
+        task = None
+    return os.getpid(), threading.get_ident(), id(task)
 
 
 class Grant:
@@ -49,6 +58,7 @@ class Permit(Grant, Lease):
     # Class-level defaults, which make a permit cheaper to create.
     _owner: int | None = None  # the process that renews and releases the permit
     _stop_error: type[LeaseLost] = PermitLost
+    _handler: tuple[int, int, int] | None = None  # the _running_code that started the job
     _done = _refunded = _has_lock = False
     _checked = False  # check() was called, so the handler has reached this job
     _unfinished = False  # check() has raised, so a normal return does not mean that the work is finished
@@ -124,16 +134,16 @@ class Permit(Grant, Lease):
         """
         if not self._usable():
             return False
-        self._stops_in_outage = self._has_lock
+        self._stops_in_outage, self._handler = self._has_lock, _running_code()
         return True
 
     def _new_stop_error(self) -> LeaseLost:
         """Return the error that stops the work.
 
-        The workers of `multiprocessing`'s pools get an ordinary one. They die of any other, and their caller hangs.
+        Outside the handler's own thread or task it is an ordinary one. A pool's worker or a queue's consumer dies of
+        any other, and the handler then waits for it forever.
         """
-        in_pool = isinstance(threading.current_thread(), DummyProcess) or self._owner not in (None, os.getpid())
-        error = (PermitLost if in_pool else self._stop_error)(self._stop_reason)
+        error = (self._stop_error if self._handler in (None, _running_code()) else PermitLost)(self._stop_reason)
         error._token = self.token
         return error
 

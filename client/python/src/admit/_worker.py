@@ -16,7 +16,7 @@ from ._errors import AdmitError, LeaseLost, NothingFound, NotStarted, RpcError, 
 from ._ids import LONGEST_RETRY
 from ._leases import Leases
 from ._options import WorkOptions, check_type, for_proto, parse
-from ._outcome import deciding_error, refused_permanently, stopped_by_check
+from ._outcome import outcome_error, refused_permanently, stopped_by_check
 from ._permit import Claim
 from ._renewer import MAX_BATCH
 from ._signals import stop_event
@@ -51,7 +51,7 @@ def _past_grace(claims: list[Claim], now: float) -> bool:
 
 
 def _log_failure(claims: list[Claim], error: BaseException) -> None:
-    if isinstance(deciding_error(error), Throttled | NotStarted | NothingFound | Snooze):
+    if isinstance(outcome_error(error, len(claims) > 1), Throttled | NotStarted | NothingFound | Snooze):
         return
     job = (stopped_by_check(claims, error) or claims)[0]
     if len(claims) == 1 and refused_permanently(error):
