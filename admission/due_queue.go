@@ -132,7 +132,7 @@ func (x *dueIndex) queueOf(key queueName) *queue {
 	x.locals++
 	q = &queue{route: r, group: key.group, size: key.size, keys: key.keys, num: x.locals}
 	r.queues++
-	key.flow.tenant.chargeJobs(queueBytes)
+	key.flow.tenant.chargeJobs(q.bytes())
 	if q.keyed() {
 		x.newKeyed++
 	}
@@ -158,7 +158,7 @@ func (x *dueIndex) dropQueue(q *queue) {
 		x.leaveGroup(q)
 	}
 	q.route.queues--
-	q.route.flow.tenant.chargeJobs(-queueBytes)
+	q.route.flow.tenant.chargeJobs(-q.bytes())
 	if q.route.queues == 0 {
 		x.routes.Delete(routeKey{q.route.flow, q.route.name})
 		q.route.flow.tenant.chargeJobs(-routeBytes)

@@ -132,7 +132,7 @@ func TestLowerLanesAreRefusedFirst(t *testing.T) {
 	s.untilRefused(s.schedules("acme", ""))
 	got := s.plan(JobSpec{Tenant: "acme", Key: strings.Repeat("k", 64)})[0]
 	want(s, "reason", got.Reason, QueueFull)
-	for _, part := range []string{"short of memory", `tenant "acme" holds 1844 KiB (jobs: 1842 KiB`, "may hold 1844 KiB"} {
+	for _, part := range []string{"short of memory", `tenant "acme" holds 1843 KiB (jobs: 1842 KiB`, "may hold 1844 KiB"} {
 		if !strings.Contains(got.Err.Message, part) {
 			t.Errorf("%q lacks %q", got.Err.Message, part)
 		}

@@ -13,7 +13,7 @@ import (
 // the heap.
 const (
 	tenantRowBytes   = 448
-	flowBytes        = 944
+	flowBytes        = 1024
 	periodBytes      = 320
 	pausedGroupBytes = 320
 
@@ -32,6 +32,10 @@ const (
 	lastQueueBytes = 352
 	queueBytes     = 800
 	routeBytes     = 224
+	// queueBytes includes either a group's row or the index items of a lock or key. groupBytes is for a queue with both.
+	groupBytes = 256
+	// orderBytes is a job's item in pool.ordered.
+	orderBytes = 128
 	// valueLineBytes is a queue's or a waiter's part of the line for a value, of which it may be the only member.
 	valueLineBytes = 1200
 
@@ -83,6 +87,9 @@ func jobBytes(key, category, route, group string, t terms, recurs bool) int64 {
 	if t != (terms{}) {
 		bytes += termsBytes + textBytes(t.lock, string(t.keys), string(t.costs))
 	}
+	if t.ordered {
+		bytes += orderBytes
+	}
 	if recurs {
 		bytes += recurBytes
 	}
@@ -93,6 +100,14 @@ func (e *dueJob) bytes() int64 {
 	bytes := jobBytes(e.key, e.category, e.queue.route.name, e.queue.group, e.terms(), e.recur != nil) + historyBytes(e.history())
 	if r := e.pendingRerun(); r != nil {
 		bytes += rerunBytes + r.spec.bytes()
+	}
+	return bytes
+}
+
+func (q *queue) bytes() int64 {
+	bytes := queueBytes + textBytes(string(q.keys.keys))
+	if q.group != "" && q.keys != (queueKeys{}) {
+		bytes += groupBytes
 	}
 	return bytes
 }
