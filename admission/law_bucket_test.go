@@ -240,7 +240,9 @@ func (r *rates) giveBack(h *history, op *Release, res *ReleaseResult) {
 		if actual == Absent || actual >= charge || res.SettledLate && !(byCost && spec.OneShot) {
 			continue
 		}
-		if booked {
+		// A late cost has no refund layer, so it adds to a Take's refund since the grant, which belongs to no grant.
+		credited := booked && res.SettledLate && slices.ContainsFunc(b.events[i:], func(e bucketEvent) bool { return e.tokens < 0 })
+		if booked && !credited {
 			b.events[i].tokens = min(b.events[i].tokens, actual)
 		} else {
 			b.events = append(b.events, bucketEvent{h.t, actual - charge})

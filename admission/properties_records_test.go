@@ -18,9 +18,10 @@ func (r *quotaRun) checkRecords(e Entry, results []Result) {
 		switch op := op.(type) {
 		case ApplyPolicy:
 			p := op.Policy.Pools[0]
-			p.Usage = UsagePolicy{Enabled: true, By: "user,", RowsPerDay: int64(len(p.Buckets)) * 2}
+			// A key that only the ledger reads or has read would not count as misspelt.
+			p.Usage = UsagePolicy{Enabled: true, RowsPerDay: int64(len(p.Buckets)) * 2}
 			if i := slices.IndexFunc(p.Buckets, func(b BucketPolicy) bool { return b.Key != "" }); i >= 0 {
-				p.Usage.By = Names(p.Buckets[i].Key + ",") // a key that only the ledger reads would not count as misspelt
+				p.Usage.By = Names(p.Buckets[i].Key + ",")
 			}
 			p.FinishedJobs = FinishedJobsPolicy{Enabled: true, MaxCount: int64(len(p.Buckets))}
 			op.Policy.Pools = []PoolPolicy{p}
@@ -36,6 +37,11 @@ func (r *quotaRun) checkRecords(e Entry, results []Result) {
 	for i, theirs := range r.recorder.Apply(e) {
 		if release, ok := theirs.(*ReleaseResult); ok { // a meter that only the ledger takes is not ignored
 			release.BucketIgnored = results[i].(*ReleaseResult).BucketIgnored
+		}
+		if gone, ok := theirs.(*UnscheduleResult); ok && gone.Err != nil { // a record tells how the job ended
+			if ours := results[i].(*UnscheduleResult).Err; ours != nil {
+				gone.Err.Message, gone.Err.Meta = ours.Message, ours.Meta
+			}
 		}
 		if edit, ok := theirs.(*PolicyResult); ok {
 			edit.Deleted = results[i].(*PolicyResult).Deleted
