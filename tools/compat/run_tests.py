@@ -22,13 +22,33 @@ import differences
 ROOT = Path(__file__).resolve().parents[2]
 LOGS = ROOT / "bin/compat"
 
+# The release's tests that run its pages and examples. TestDist and TestSite need the files of `.ci/nightly release`.
+GO_PAGES = (
+    "TestDocs.*",
+    "TestTheEnvoyPageIsTrue",
+    "TestJavaExample",
+    "TestRubyWorker",
+    "TestLLMGatewayExample",
+    "TestCampaign",
+    "TestWebhookSimulationStart",
+    "TestReplayOfAn.*",
+    "TestHelmExtrasReachOnlyTheirPods",
+)
+PYTHON_PAGES = [
+    f"client/python/tests/test_{name}.py"
+    for name in ("docs", "gunicorn", "jobs_guide", "readme", "subscriptions", "testing", "webhooks")
+]
+TYPESCRIPT_PAGES = [f"client/typescript/test/{name}.test.mjs" for name in ("jobs-guide", "package", "subscriptions")]
+
 # In these patterns, * also matches a slash. Guides and examples are programs that the tests run.
 FROM_RELEASE = (
     "cmd/admitctl/testdata/*",
     "client/testdata/*",
     "client/python/examples/*",
-    "client/python/tests/conformance_*",
+    "client/python/tests/*",
     "client/typescript/test/conformance-*",
+    "client/typescript/test/servers.mjs",
+    *TYPESCRIPT_PAGES,
     "e2e/*",
     "docs/*",
     "examples/*",
@@ -39,6 +59,8 @@ NEVER_FROM_RELEASE = ("cmd/admitctl/testdata/script/examples.txtar",)
 
 # -trimpath lets temporary copies share the build cache.
 GO_TEST = "go test -trimpath -count=1 -timeout 30m -v"
+PYTEST = "client/python/.venv/bin/python -m pytest -v -n 2"
+NODE_TEST = "node --test --test-concurrency=2 --test-reporter=tap"
 
 
 @dataclass(frozen=True)
@@ -55,6 +77,10 @@ def suites_in(tree: Path) -> dict[str, Suite]:
         "admitctl": Suite(f"{GO_TEST} -run ^TestScripts$", ["./cmd/admitctl"], passed_line=r"--- PASS: TestScripts/"),
         "conformance": Suite(f"{GO_TEST} -p 1 -skip ^TestBursts$", ["./e2e/conformance", "./e2e/middleware"]),
         "proxy": Suite(f"{GO_TEST} -run ^({proxy_tests})$", ["./e2e"]),
+        "pages": Suite(f"{GO_TEST} -p 1 -run ^({'|'.join(GO_PAGES)})$", ["./e2e", "./e2e/deploy"]),
+        "pages-agents": Suite(f"env ADMIT_NIGHTLY=1 {GO_TEST}", ["./e2e/agents"]),
+        "pages-python": Suite(PYTEST, PYTHON_PAGES, passed_line=r"\bPASSED\b"),
+        "pages-typescript": Suite(NODE_TEST, TYPESCRIPT_PAGES, passed_line=r"^ *ok \d+ (?!.*# SKIP)"),
     }
 
 
@@ -108,7 +134,7 @@ def main() -> int:
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("source", type=Path, help="a directory with the release's source")
     parser.add_argument("suites", nargs="*", help="default: all")
-    parser.add_argument("--runner-args", default="", help="further arguments of go test")
+    parser.add_argument("--runner-args", default="", help="further arguments of go test, pytest or node")
     args = parser.parse_args()
     LOGS.mkdir(parents=True, exist_ok=True)
     with tempfile.TemporaryDirectory(prefix="admit-compat-") as directory:
