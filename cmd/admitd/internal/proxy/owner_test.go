@@ -146,6 +146,9 @@ func TestOnlyItsTenantCanNameAThreadFileOrBatch(t *testing.T) {
 	}
 	twoPurposes := strings.Replace(batchForm, "--b--", "--b\r\nContent-Disposition: form-data; name=purpose\r\n\r\nvision\r\n--b--", 1)
 	r.want(r.post("b", "/v1/files", twoPurposes, "Content-Type: multipart/form-data; boundary=b"), http.StatusBadRequest, "one purpose")
+	clean := fmt.Sprintf(batchForm, `{"conversation": "$"}`)
+	saved := strings.Replace(withID(clean, id), `{"url"`, "\ufeff"+`{"url"`, 1)
+	r.want(r.post("a", "/v1/files", saved, "Content-Type: multipart/form-data; boundary=b"), http.StatusOK, fmt.Sprintf("%q", "/v1/files "+withID(clean, "obj1")))
 	const diagnostics = `{"diagnostics": {"previous_message_id": "$"}}`
 	r.want(r.post("a", "/v1/messages", withID(diagnostics, id)), http.StatusOK, `\"obj1\"`)
 	r.want(r.post("b", "/v1/messages", withID(diagnostics, id)), http.StatusOK, "null")

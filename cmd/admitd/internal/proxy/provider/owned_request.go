@@ -14,6 +14,7 @@ import (
 	"strings"
 
 	"github.com/admitd/admit/internal/objectid"
+	"github.com/admitd/admit/internal/textfile"
 )
 
 // An Untag returns the provider's ID for one that a request has, or false if that is not the tenant's.
@@ -171,7 +172,11 @@ func (p OwnedPath) untagForm(body []byte, boundary string, batch bool, untag Unt
 func (p OwnedPath) untagPart(part *multipart.Part, content []byte, batch bool, untag Untag) ([]byte, error) {
 	switch name := part.FormName(); {
 	case batch && name == "file":
-		return OwnedPath{kind: "responses"}.untagJSON(content, ".body", untag)
+		requests, err := OwnedPath{kind: "responses"}.untagJSON(textfile.Decode(content), ".body", untag)
+		if err != nil {
+			return nil, fmt.Errorf("the batch file: %w", err)
+		}
+		return requests, nil
 	case name == "purpose" && !batch && strings.EqualFold(strings.TrimSpace(string(content)), "batch"):
 		return nil, errors.New(`the form must have one purpose, spelt exactly "batch"`)
 	case part.FileName() != "" || len(content) == 0:
