@@ -261,3 +261,23 @@ func TestASharedValueBacksOffNoLongerThanAPoolBucket(t *testing.T) {
 		s.wait(pause)
 	}
 }
+
+// Two waiters of a tenant have a ticket each, in two tracks, when an edit joins those.
+func TestWaitersThatChangeTrackGiveUpTheirTickets(t *testing.T) {
+	policy := PoolPolicy{
+		MaxActive: 1, Lanes: []LanePolicy{{Name: "l"}}, Categories: map[string]string{"x": "l", "y": "l"},
+		Buckets: []BucketPolicy{hostBucket(2), {Name: "of-x", Scope: ScopePool, Capacity: 9, Refill: 9, Period: time.Second, Categories: NewNames([]string{"x"})}},
+	}
+	s := tell(t, policy)
+	running := s.acquire(&Acquire{Pool: "p", Tenant: "b", Category: "y", Cost: 2, Keys: onHost("h")}).Permit
+	for _, category := range []string{"x", "y"} {
+		s.acquire(&Acquire{Pool: "p", Tenant: "a", Category: category, Cost: 1, Keys: onHost("h"), MaxWait: time.Minute, TTL: time.Second})
+	}
+	s.wait(2 * hostGap)
+	want(t, "tickets", s.pool().values.holds.Len(), 2)
+	policy.Buckets = policy.Buckets[:1]
+	s.put(policy)
+	s.release(running.Token)
+	s.wait(2 * time.Second)
+	want(t, "waiters left", s.pool().waiting, 0)
+}

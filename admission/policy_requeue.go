@@ -179,6 +179,7 @@ func (s *State) retrackWaiters(p *pool) {
 		moved, t := *w, w.flow.tenant // a snapshot may share w
 		moved.flow, moved.lock, moved.dedupe = s.fair.registeredFlow(t, tr), t.lockFor(n.lock), t.dedupeKeyFor(n.dedupeKey)
 		row.version, row.waiter = s.version, &moved
+		row.ticket = row.ticket.ended() // its new source may have a ticket already
 		s.insertWaiter(&moved, &row)
 	}
 }
