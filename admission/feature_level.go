@@ -160,6 +160,7 @@ var ruleLevels = [ruleCount]FeatureLevel{
 	recordDelays:          Level10,
 	failuresKeepTurn:      Level10,
 	refundsKeepPace:       Level10,
+	idleAfterBoundary:     Level10,
 }
 
 // has reports whether a rule applies at this level.

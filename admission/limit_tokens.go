@@ -146,6 +146,13 @@ func (s *State) openWindows(p *pool, jump time.Duration) {
 	if tenant.Moved || tenant.Sooner {
 		s.fair.markPoolDirty(p)
 	}
+	if tenant.Moved && s.featureLevel.has(idleAfterBoundary) {
+		for _, t := range p.named.Items() {
+			if t.row.idleAt == 0 { // its buckets may have had no time at which they are full
+				s.noteIdle(t)
+			}
+		}
+	}
 }
 
 func (s *State) moment() limit.Moment { return limit.Moment{T: s.t, W: s.w, Boundaries: s.boundaries} }

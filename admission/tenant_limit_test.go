@@ -274,3 +274,12 @@ func TestPeak(t *testing.T) {
 	}
 	want(t, "counts kept", len(p.tenants), 0)
 }
+
+func TestATenantIsForgottenOnceItsWindowHasAnEnd(t *testing.T) {
+	s := tell(t, PoolPolicy{Buckets: []BucketPolicy{{Name: "hourly", Scope: ScopeTenant, Capacity: 5, Calendar: everyHour}}})
+	s.release(s.granted("a").Token) // no log entry has carried a boundary yet
+	for range 4 {
+		s.nextHour(time.Hour)
+	}
+	want(t, "tenants", s.pool().tenants.Len(), 0)
+}
