@@ -52,7 +52,7 @@ func (s *State) Apply(e Entry) []Result {
 		p.values.settle(s.t)
 	}
 	for _, p := range s.pools.list {
-		p.updateShares(s.t)
+		s.endShares(p)
 	}
 	s.memory.settle()
 	s.memory.sampleCaller(&e)

@@ -201,6 +201,7 @@ func (m *minShare) accrue(now Instant) {
 // noteScarcity records which POOL rates the work that a dispatch has left behind lacks. It reports whether that changed
 // the order.
 func (s *State) noteScarcity(p *pool) bool {
+	p.tookTokens = false
 	var scarce limit.Mask
 	var needed [2 * MaxLanes]limit.Mask
 	s.walk(p, nil, &s.fair.passed, s.t, func(h head) bool {
@@ -215,6 +216,16 @@ func (s *State) noteScarcity(p *pool) bool {
 		l.minShare.scarce, l.minShare.wanted = scarce, scarce.And(needed[l.rank])
 	}
 	return p.orderLanes()
+}
+
+// endShares ends a log entry. Takes and token leases come after the dispatch, and may be all that competes with an owed
+// lane, so the tokens that they took need noteScarcity too.
+func (s *State) endShares(p *pool) {
+	p.updateShares(s.t)
+	if p.tookTokens {
+		s.noteScarcity(p)
+		p.updateShares(s.t)
+	}
 }
 
 // passes reports whether a grant in the track goes before work of another lane that is owed.
@@ -251,6 +262,7 @@ func (tr *track) shareTokens(b *limit.Bucket) {
 	if tr.lane.pool.sharing == nil || !sharedByTokens(b) || b.Charge() == 0 {
 		return
 	}
+	tr.lane.pool.tookTokens = true
 	owedThese := func(other *track) bool { return other.goesFirst() && other.takes.Has(b) }
 	for _, l := range tr.lane.pool.sharing {
 		switch m, i := l.minShare, b.Index(); {

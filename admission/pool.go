@@ -29,6 +29,8 @@ type pool struct {
 	// order has the lanes as they are served: by rank, but those that are owed their min_share first, or twice. sharing has the lanes
 	// with a min_share, by rank, or is nil. See fair_min_share.go.
 	order, sharing []*lane
+	// tookTokens means that a POOL rate was charged since noteScarcity. It is false between log entries.
+	tookTokens bool
 	// tracks has the tracks of all lanes; see the track type.
 	tracks []*track
 	used   usedTracks

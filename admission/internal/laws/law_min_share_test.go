@@ -4,6 +4,9 @@ import (
 	"fmt"
 	"slices"
 	"testing"
+	"time"
+
+	"github.com/admitd/admit/admission"
 )
 
 // A lane with a min_share and queued work gets that share of what is scarce, however the higher lane asks for it.
@@ -48,4 +51,21 @@ func (w *world) mostOfMinShare() float64 {
 		return 0
 	}
 	return float64(w.lane(low).MinShare)/100*w.rate(high)*measured.Seconds() + w.shareSlack()
+}
+
+// An edit of the POOL buckets resets the lane's account, and afterwards only Takes are logged.
+func TestOwedLaneGetsItsShareBesideTakesAfterAnEdit(t *testing.T) {
+	w := emptyWorld(newTrial(1, nil))
+	w.pool.Buckets = []admission.BucketPolicy{{Name: scarce, Scope: admission.ScopePool, Capacity: capacity, Refill: refill, Period: time.Second}}
+	w.lane(low).MinShare = 50
+	w.addStream("bulk", low, []mode{wait}, []int64{8})
+	w.addStream("urgent", high, []mode{take}, []int64{1})
+	w.steps = []step{{warmUp, "add a bucket", func(l *leader) {
+		l.edit(func(p *admission.PoolPolicy) {
+			p.Buckets = append(p.Buckets, admission.BucketPolicy{Name: "idle", Scope: admission.ScopePool, Capacity: manyTokens, OneShot: true})
+		})
+	}}}
+	if served := w.play(); served["bulk"] < w.supply(high)/2-w.shareSlack() {
+		t.Errorf("served %v, want half for bulk", served)
+	}
 }
