@@ -26,7 +26,7 @@ func (c *census) checkValueLines(p *pool) {
 		source source
 	}
 	seats, kept, keepers := map[seatID]lineSeat{}, map[*laneLine]map[keptIn]int64{}, map[*tenant]int{}
-	parked, holds := 0, 0
+	parked, holds, holdsIn := 0, 0, map[*laneLine]int{}
 	for _, w := range all {
 		f, ticket, key := w.flow(), w.ticket(), w.ticket().Key
 		if ticket.Missed && w.parking().forKey() || ticket.Kept != "" {
@@ -57,6 +57,7 @@ func (c *census) checkValueLines(p *pool) {
 		seats[id] = seat
 		if ticket.Kept != "" {
 			holds++
+			holdsIn[line.in(f.lane)]++
 		}
 		for bucket, n := range ticket.Kept.All() {
 			of := kept[line.in(f.lane)]
@@ -86,6 +87,7 @@ func (c *census) checkValueLines(p *pool) {
 			own := maps.Clone(in.kept)
 			maps.DeleteFunc(own, func(_ keptIn, n int64) bool { return n == 0 })
 			c.equal("kept tokens", fmt.Sprint(own), fmt.Sprint(kept[in]))
+			c.equal("holds of a lane", in.holds, holdsIn[in])
 			c.equal("waiting turns", in.waiting, waiting[in])
 			c.checkTurnRow(v, in.row())
 		}

@@ -62,8 +62,10 @@ type laneLine struct {
 	floor          int64
 	seq            uint64
 	turns, waiting int
-	// kept has the tokens that the lane's tickets hold.
-	kept map[keptIn]int64
+	// kept has the tokens that the lane's tickets hold, and holds counts those tickets.
+	holds int
+	kept  map[keptIn]int64
+	pace  linePace
 }
 
 // keptIn names a bucket, and whether tickets hold its tokens only from lower lanes; see TicketRow.Yields.
@@ -208,6 +210,7 @@ func (f *flow) behindOnValue(n *need, b *limit.Bucket, asked int64, now Instant)
 		return !v.spares(line, b, asked, now)
 	}
 	kept := line.kept(b, f.lane.rank, rank < f.lane.rank)
+	kept += line.withheld(b, f.lane.rank, now)
 	return kept > 0 && b.Shortage(asked, kept) != limit.None
 }
 
@@ -222,6 +225,7 @@ func (v *valueLines) spares(l *valueLine, b *limit.Bucket, asked int64, now Inst
 		return false
 	}
 	needs, _ := b.ChargeFor(new(first.usage()))
+	kept += l.withheld(b, first.flow().lane.rank, now)
 	return b.Gives(asked, kept+needs) && l.tokensAt(first, now) > now
 }
 

@@ -34,6 +34,7 @@ func (w keyedWork) indexInLine(n int) {
 	}
 	if ticket.Kept != "" {
 		setOrDelete(v.holds, lineWork{line: line.num, until: ticket.Until, keyedWork: w}, n > 0)
+		t.in.holds += n
 	}
 	for bucket, tokens := range ticket.Kept.All() {
 		of := keptIn{bucket, ticket.Yields}
@@ -74,7 +75,7 @@ func (v *valueLines) turnFor(w keyedWork, key string) *turn {
 		in = &laneLine{line: line, lane: f.lane, num: v.nums}
 		line.lanes = append(line.lanes, in)
 		stored, _ := v.rows.Get(in.row())
-		in.floor, in.seq = stored.Tag, stored.Seq
+		in.floor, in.seq, in.pace = stored.Tag, stored.Seq, linePace{stored.Bucket, stored.At}
 	}
 	t := v.turns[turnID{in, f.tenant}]
 	if t != nil {

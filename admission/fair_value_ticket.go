@@ -60,14 +60,14 @@ func (l *valueLine) eachBucket(w keyedWork, now Instant, visit func(*limit.Bucke
 
 // tokensAt returns when the value's buckets have the work's tokens, beyond those that earlier tickets hold.
 func (l *valueLine) tokensAt(w keyedWork, now Instant) Instant {
-	at := now
+	at, rank := now, w.flow().lane.rank
 	l.eachBucket(w, now, func(b *limit.Bucket) {
-		switch kept := l.kept(b, w.flow().lane.rank, false); {
+		switch kept := l.kept(b, rank, false); {
 		case b.Shortage(0, 0) == limit.Blocked: // the work must leave the line, to be reported as blocked
 		case b.TooSmall(b.Charge(), kept):
 			at = logtime.Never
-		case !b.Gives(b.Charge(), kept):
-			at = max(at, b.ReadyAt(b.Charge(), kept), now+1)
+		case !b.Gives(b.Charge(), kept+l.withheld(b, rank, now)):
+			at = max(at, b.ReadyAt(b.Charge(), kept), l.pacedAt(b, rank, kept, now), now+1)
 		}
 	})
 	return at
@@ -77,8 +77,12 @@ func (l *valueLine) tokensAt(w keyedWork, now Instant) Instant {
 func (v *valueLines) updateTimers(now Instant) {
 	for _, l := range v.changed {
 		at := v.firstHold(l).until
-		if _, w, ok := v.firstWork(l); ok {
-			at = min(at, l.tokensAt(w, now))
+		if t, w, ok := v.firstWork(l); ok {
+			ready := l.tokensAt(w, now)
+			if ready > now { // the lane has used its tokens up, so the next ones start a new pace
+				v.setPace(t.in, linePace{})
+			}
+			at = min(at, ready)
 		}
 		v.setTimer(l, at)
 		l.changed = false
@@ -88,7 +92,7 @@ func (v *valueLines) updateTimers(now Instant) {
 }
 
 // issueNext runs after each change in a dispatch, so that a value's next work competes for the next slot. It skips the lines
-// in which a ticket still holds tokens: that ticket's tenant may have the next turn too. It reports whether it issued any.
+// in which an earlier ticket still holds tokens: that ticket's tenant may have the next turn too. It reports whether it issued any.
 func (d *dispatch) issueNext() (issued bool) {
 	v := &d.pool.values
 	if len(v.changed) == 0 {
@@ -97,12 +101,18 @@ func (d *dispatch) issueNext() (issued bool) {
 	lines := slices.SortedFunc(slices.Values(v.changed), compareValues)
 	v.updateTimers(d.s.t)
 	for _, l := range lines {
-		if l.at <= d.s.t && d.tickets < ticketLimit && v.firstHold(l).until == logtime.Never {
+		if l.at <= d.s.t && d.tickets < ticketLimit && !l.holdsAhead() {
 			d.tickets++
 			issued = d.issueFrom(l) || issued
 		}
 	}
 	return issued
+}
+
+// holdsAhead reports whether a ticket holds tokens in the first waiting lane or a higher one.
+func (l *valueLine) holdsAhead() bool {
+	first := l.firstWaiting()
+	return slices.ContainsFunc(l.lanes, func(in *laneLine) bool { return in.holds > 0 && (first == nil || in.lane.rank <= first.lane.rank) })
 }
 
 // issueTickets lets each line whose timer is due issue tickets, until one has a hold. It reports whether any did.
@@ -205,6 +215,9 @@ func (d *dispatch) issue(t *turn, w keyedWork) (holds bool) {
 		v.charge(t, w)
 	}
 	d.s.setTicket(w, ticket)
+	if hold > 0 {
+		v.startPace(t, w, d.s.t)
+	}
 	return hold > 0
 }
 
@@ -242,13 +255,14 @@ func (w keyedWork) useTicket() {
 }
 
 // nextTurn returns the parking for a queue that has used its ticket, if other tenants are in its line, or zero. Otherwise
-// the tokens that their tickets leave would go to whoever is first in the pool, and cost no turn.
+// the tokens that their tickets leave would go to whoever is first in the pool, and cost no turn. A lane that withholds
+// tokens from lower ones needs the next ticket too.
 func (w keyedWork) nextTurn(now Instant) (to parking) {
 	key := w.ticket().Key
 	if key == "" {
 		return to
 	}
-	if in := w.flow().lane.pool.values.turnFor(w, key).in; in.turns > 1 {
+	if in := w.flow().lane.pool.values.turnFor(w, key).in; in.turns > 1 || (in.pace.bucket != "" && in.aboveOthers()) {
 		in.line.eachBucket(w, now, func(b *limit.Bucket) { to = parkingOnValue(b) })
 	}
 	return to

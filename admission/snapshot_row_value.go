@@ -5,12 +5,14 @@ import "cmp"
 // This file has the stored form of the lines for all_tenants values; see fair_value.go.
 
 // TurnRow is the stored part of the line for one value of a key. The row without a Lane has the line's timer in At, and
-// valueLine.served in Tag. A row without a Tenant has a lane's floor in Tag, and its last Seq. The others are the tenants' turns.
+// valueLine.served in Tag. A row without a Tenant has a lane's floor in Tag, its last Seq, and its linePace in Bucket and At.
+// The others are the tenants' turns.
 type TurnRow struct {
 	Pool, Key, Value, Lane, Tenant string
 	Tag                            int64
 	Seq                            uint64
 	At                             Instant
+	Bucket                         string
 }
 
 func (TurnRow) isRow() {}
@@ -39,13 +41,11 @@ func (l *valueLine) row() TurnRow {
 }
 
 func (l *laneLine) row() TurnRow {
-	return TurnRow{Key: l.line.name, Value: l.line.value, Lane: l.lane.name, Tag: l.floor, Seq: l.seq}
+	return TurnRow{Key: l.line.name, Value: l.line.value, Lane: l.lane.name, Tag: l.floor, Seq: l.seq, At: l.pace.until, Bucket: l.pace.bucket}
 }
 
 func (t *turn) row() TurnRow {
-	row := t.in.row()
-	row.Tenant, row.Tag, row.Seq = t.tenant.id, t.tag, t.seq
-	return row
+	return TurnRow{Key: t.in.line.name, Value: t.in.line.value, Lane: t.in.lane.name, Tenant: t.tenant.id, Tag: t.tag, Seq: t.seq}
 }
 
 func (p *poolImage) exportTurns(yield func(Row) bool) bool {

@@ -343,3 +343,33 @@ func TestJobsGetATurnInEachBurstBesideWaiters(t *testing.T) {
 	within(t, fmt.Sprint("grants of the jobs in ", got), got["jobs"], 60, 310)
 	within(t, fmt.Sprint("all grants in ", got), got["jobs"]+got["waiters"], 590, 610)
 }
+
+// Lower lanes get only the part of a burst that the urgent lane's worker cannot use.
+func TestUrgentJobsGoFirstInAHostsBurst(t *testing.T) {
+	for name, worker := range map[string]struct {
+		away          time.Duration // after each claim
+		urgent, total int           // at least, of 600
+	}{
+		"a prompt worker": {0, 590, 590},
+		"a nearby worker": {5 * time.Millisecond, 580, 580},
+		"a slow worker":   {500 * time.Millisecond, 110, 530},
+	} {
+		t.Run(name, func(t *testing.T) {
+			c := newCrawl(t, wait, 10, func(p *admission.PoolPolicy) { p.Buckets[0].Refill, p.Buckets[0].Sliding = 0, true })
+			c.submit(1000, fetch{tenant: "bulk", host: "x"})
+			c.mode = due
+			c.submit(1000, fetch{tenant: "urgent", host: "x", category: "urgent"})
+			var poll func()
+			poll = func() {
+				c.park(admission.NextDue{MaxItems: 1}, func(claims []admission.Claim) {
+					c.onClaims(claims)
+					c.after(worker.away, poll)
+				})
+			}
+			poll()
+			got := c.count(time.Minute, byTenant)
+			within(t, fmt.Sprint("urgent grants in ", got), got["urgent"], worker.urgent, 610)
+			within(t, fmt.Sprint("all grants in ", got), got["urgent"]+got["bulk"], worker.total, 610)
+		})
+	}
+}

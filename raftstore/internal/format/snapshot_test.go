@@ -244,7 +244,7 @@ func everyRow() []admission.Row {
 			EntryTokensDue: 13, WaiterTokensDue: 14, AskingSince: 41, TimedOutAt: 42,
 			Seats: [4]admission.QueueStateRow{{Seat: 4, Key: 3, Seq: 5, WakeAt: 6}, {Seat: 7, Key: 1, Seq: 8, WakeAt: 9}, {Seat: 1, Key: 9, Seq: 2, WakeAt: 3}, {Seat: 4, Key: 2, Seq: 5, WakeAt: 6}},
 		},
-		admission.TurnRow{Pool: "p", Key: "host", Value: "v", Lane: "l", Tenant: "t", Tag: 1, Seq: 2, At: 3},
+		admission.TurnRow{Pool: "p", Key: "host", Value: "v", Lane: "l", Tenant: "t", Tag: 1, Seq: 2, At: 3, Bucket: "b"},
 		admission.PausedGroupRow{Tenant: 1, Group: "g"},
 		admission.QueueRow{
 			Tenant: 1, Lane: "l", Route: "r", Group: "g", Turn: 2, RipeFirst: 3, RipeSeq: 4, Track: "c", SizeMeter: "m", SizeLeast: 5, Parking: parking, FreedAt: 40, Since: 41,

@@ -2536,8 +2536,11 @@ type TurnRow struct {
 	Tag int64 `protobuf:"varint,6,opt,name=tag,proto3" json:"tag,omitempty"`
 	// Breaks ties between tags.
 	Seq uint64 `protobuf:"varint,7,opt,name=seq,proto3" json:"seq,omitempty"`
-	// When the line is checked again, in cluster time.
-	At            int64 `protobuf:"varint,8,opt,name=at,proto3" json:"at,omitempty"`
+	// When the line is checked again, in cluster time. In a lane's row, when the lane stops
+	// withholding tokens from lower lanes.
+	At int64 `protobuf:"varint,8,opt,name=at,proto3" json:"at,omitempty"`
+	// In a lane's row, the bucket whose tokens it withholds, or empty.
+	Bucket        string `protobuf:"bytes,9,opt,name=bucket,proto3" json:"bucket,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2626,6 +2629,13 @@ func (x *TurnRow) GetAt() int64 {
 		return x.At
 	}
 	return 0
+}
+
+func (x *TurnRow) GetBucket() string {
+	if x != nil {
+		return x.Bucket
+	}
+	return ""
 }
 
 var File_admit_storage_v1_work_rows_proto protoreflect.FileDescriptor
@@ -2899,7 +2909,7 @@ const file_admit_storage_v1_work_rows_proto_rawDesc = "" +
 	"\x05until\x18\x03 \x01(\x03R\x05until\x12\x16\n" +
 	"\x06missed\x18\x04 \x01(\bR\x06missed\x12\x16\n" +
 	"\x06issued\x18\x05 \x01(\x03R\x06issued\x12\x16\n" +
-	"\x06yields\x18\x06 \x01(\bR\x06yields\"\xa5\x01\n" +
+	"\x06yields\x18\x06 \x01(\bR\x06yields\"\xbd\x01\n" +
 	"\aTurnRow\x12\x12\n" +
 	"\x04pool\x18\x01 \x01(\tR\x04pool\x12\x10\n" +
 	"\x03key\x18\x02 \x01(\tR\x03key\x12\x14\n" +
@@ -2908,7 +2918,8 @@ const file_admit_storage_v1_work_rows_proto_rawDesc = "" +
 	"\x06tenant\x18\x05 \x01(\tR\x06tenant\x12\x10\n" +
 	"\x03tag\x18\x06 \x01(\x03R\x03tag\x12\x10\n" +
 	"\x03seq\x18\a \x01(\x04R\x03seq\x12\x0e\n" +
-	"\x02at\x18\b \x01(\x03R\x02atB:Z8github.com/admitd/admit/proto/admit/storage/v1;storagev1b\x06proto3"
+	"\x02at\x18\b \x01(\x03R\x02at\x12\x16\n" +
+	"\x06bucket\x18\t \x01(\tR\x06bucketB:Z8github.com/admitd/admit/proto/admit/storage/v1;storagev1b\x06proto3"
 
 var (
 	file_admit_storage_v1_work_rows_proto_rawDescOnce sync.Once

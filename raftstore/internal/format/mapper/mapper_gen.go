@@ -2042,6 +2042,7 @@ func TurnRowFromStorage(source *v1.TurnRow) admission.TurnRow {
 		admissionTurnRow.Tag = (*source).Tag
 		admissionTurnRow.Seq = (*source).Seq
 		admissionTurnRow.At = admission.Instant((*source).At)
+		admissionTurnRow.Bucket = (*source).Bucket
 	}
 	return admissionTurnRow
 }
@@ -2055,6 +2056,7 @@ func TurnRowToStorage(source admission.TurnRow) *v1.TurnRow {
 	storagev1TurnRow.Tag = source.Tag
 	storagev1TurnRow.Seq = source.Seq
 	storagev1TurnRow.At = logtimeInstantToInt64(source.At)
+	storagev1TurnRow.Bucket = source.Bucket
 	return &storagev1TurnRow
 }
 func UnscheduleFromStorage(source *v1.Unschedule) admission.Unschedule {
