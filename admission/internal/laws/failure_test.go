@@ -19,6 +19,8 @@ type failure struct {
 	entries int64
 	// end replaces the release of each permit, which has the outcome DONE. Without it, the work succeeds.
 	end func(*neighbourRun, *admission.Release)
+	// refunds, if set, reports whether end gives a bucket's tokens back.
+	refunds func(*admission.BucketPolicy) bool
 	// eachSecond, if set, makes calls of its own.
 	eachSecond func(*neighbourRun)
 	// These mark the law's exceptions.
@@ -27,11 +29,11 @@ type failure struct {
 
 var failureKinds = []failure{
 	{name: "errors", end: endAs(admission.OutcomeFailed)},
-	{name: "errors at no cost", end: func(r *neighbourRun, op *admission.Release) {
+	{name: "errors at no cost", refunds: countsCost, end: func(r *neighbourRun, op *admission.Release) {
 		op.ActualCost = 0
 		endAs(admission.OutcomeFailed)(r, op)
 	}},
-	{name: "work that is handed back", end: endAs(admission.OutcomeNotStarted)},
+	{name: "work that is handed back", refunds: func(*admission.BucketPolicy) bool { return true }, end: endAs(admission.OutcomeNotStarted)},
 	{name: "dead letters", end: endAs(admission.OutcomeDead)},
 	{name: "429s without a name", end: throttledBy(""), pausesPool: true},
 	{name: "429s of a POOL bucket", bucket: ampleBucket(admission.ScopePool, ""), end: throttledBy(named), pausesPool: true},
@@ -51,6 +53,8 @@ var failureKinds = []failure{
 	{name: "oversized work", bucket: ampleBucket(admission.ScopePool, ""), eachSecond: askTooMuch},
 	{name: "refused jobs", entries: 5000, eachSecond: overfillQueue},
 }
+
+func countsCost(b *admission.BucketPolicy) bool { return !b.PerPermit && b.Meter == "" }
 
 // named is the bucket that a failure adds.
 const named = "named"

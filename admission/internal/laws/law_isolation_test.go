@@ -110,6 +110,11 @@ func (w *neighbours) longestWait(fails failure) (time.Duration, error) {
 	r := &neighbourRun{run: w.without(w.quiet).start(), noisy: w.noisy, quiet: w.quiet, keys: map[admission.Token]string{}, gaps: w.source("gaps")}
 	r.onClaims = r.splitClaims
 	if fails.end != nil {
+		r.report = func(s *stream, grant *spending, _ *admission.Release) {
+			if s == w.noisy && grant != nil && fails.refunds != nil && fails.refunds(w.bucket()) {
+				grant.tokens = 0
+			}
+		}
 		r.finish = func(op *admission.Release) { fails.end(r, op) }
 	}
 	for at := w.noisy.from + time.Second; fails.eachSecond != nil && at < neighbourTime; at += time.Second {
