@@ -177,6 +177,20 @@ func TestABlockedBucketWithNumbersIsCutToThem(t *testing.T) {
 	want(t, "wait", refusal(t, s.do(0, ask("a", 1))[0]).RetryAfter, time.Hour)
 }
 
+// acquire gets a permit.
+func (s *scripted) acquire(op *admission.Acquire) admission.Token {
+	s.t.Helper()
+	got := s.do(0, op)[0].(*admission.AcquireResult)
+	if got.Err != nil || !got.Decision.Granted() {
+		s.t.Fatalf("not granted: %+v", got)
+	}
+	return got.Decision.Permit.Token
+}
+
+func done(token admission.Token) *admission.Release {
+	return &admission.Release{Token: token, Outcome: admission.OutcomeDone, ActualCost: admission.Absent, RetryAfter: admission.Absent}
+}
+
 // claim gets the only entry that is due.
 func (s *scripted) claim(after time.Duration) admission.Claim {
 	s.t.Helper()

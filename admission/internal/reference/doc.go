@@ -11,6 +11,8 @@
 //     unless other work is queued, the pool has protect, or a bucket is paced.
 //   - Without protect or pacing, a lone waiter is woken when it fits, and a poll claims if every due job fits, none
 //     can wait for a full batch, and nobody else waits.
+//   - The slots that are kept for reported demand are exact, unless a lane may be owed its min_share. Then they are
+//     within what the orders of the lanes allow, and work that one of those orders refuses need not be served.
 //   - Pacing only withholds tokens: without it, every level is the model's.
 //
 // The model does not cover these, and TestAgree's histories leave them out: the locks, keys and order of jobs (the

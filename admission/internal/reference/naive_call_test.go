@@ -176,7 +176,7 @@ func (n *naive) checkLeft(call *naiveCall) {
 	}
 	held := func(e *naiveEntry) bool {
 		all := n.limits(p, e.tenant, e.lane, wantOfEntry(e.spec), n.t)
-		return !n.mayClaim(call, e) || p.batch(e.lane).Linger > 0 || len(blocking(all)) > 0 || n.withholds(p, all)
+		return !n.mayClaim(call, e) || p.batch(e.lane).Linger > 0 || len(blocking(all)) > 0 || n.withholds(p, all) || keptIfOwed(all)
 	}
 	if due := p.dueEntries(n.latest); len(due) > 0 && !slices.ContainsFunc(due, held) {
 		n.fault("%+v left %d entries that all fit", call.op, len(due))

@@ -51,6 +51,22 @@ func (n *naive) withholds(p *naivePool, all []naiveLimit) bool {
 	return slices.ContainsFunc(all, func(l naiveLimit) bool { return l.bucket && n.paced(p, l.Name) })
 }
 
+// keptIfOwed reports whether some order of the lanes leaves no slot for work that has these limits.
+func keptIfOwed(all []naiveLimit) bool {
+	return slices.ContainsFunc(all, func(l naiveLimit) bool { return l.mayKeep > 0 && l.Used+1 > l.Capacity-l.mayKeep })
+}
+
+// takeOwed takes from a refusal how many slots are kept for reports, if some order of the lanes gives that many.
+func takeOwed(all []naiveLimit, got *admission.Shed) {
+	for _, told := range got.Blocking {
+		for i, l := range all {
+			if l.Name == told.Name && l.Reserve < told.Reserve && told.Reserve <= l.mayKeep {
+				all[i].Reserve, all[i].reason = told.Reserve, onlyIf(l.Used+1 > l.Capacity-told.Reserve, l.short)
+			}
+		}
+	}
+}
+
 // reconcile returns the refusal that the engine must give. plain is the one that the accounts alone make of all the
 // work's limits. Reservation and pacing may add limits to it and make it later, but change no count.
 func (n *naive) reconcile(p *naivePool, self *naiveWaiter, all []naiveLimit, plain, got *admission.Shed) *admission.Shed {

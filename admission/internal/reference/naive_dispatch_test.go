@@ -126,6 +126,7 @@ func (n *naive) answer(ask *naiveAsk) bool {
 func (n *naive) refuse(ask *naiveAsk) *admission.Shed {
 	p, op, d := ask.pool, ask.op, ask.d
 	all, got := n.askLimits(ask), cmp.Or(ask.got.Decision.Shed, ask.got.Decision.WouldShed)
+	takeOwed(all, got)
 	if op.MaxWait > 0 && !hopeless(all, op.MaxWait) {
 		switch full := slices.ContainsFunc(got.Blocking, func(l admission.Limit) bool { return strings.HasPrefix(l.Name, "limits.waiting") }); {
 		case full && n.mayHold(p, all):
@@ -144,7 +145,7 @@ func (n *naive) refuse(ask *naiveAsk) *admission.Shed {
 
 // mayHold reports whether there can be a reason not to grant new work with these limits.
 func (n *naive) mayHold(p *naivePool, all []naiveLimit) bool {
-	return len(blocking(all)) > 0 || n.contested(p, nil) || n.withholds(p, all)
+	return len(blocking(all)) > 0 || n.contested(p, nil) || n.withholds(p, all) || keptIfOwed(all)
 }
 
 // queueNext queues the Acquire that got the next position, if any did.

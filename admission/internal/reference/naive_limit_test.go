@@ -16,6 +16,8 @@ type naiveLimit struct {
 	awaitsRefund  bool // it lacks only what live permits may give back
 	// most is what could be granted at all, with NeverGrantable.
 	most int64
+	// mayKeep is the most that the Reserve of preferred_active can be, whichever lanes are owed.
+	mayKeep int64
 	// frees says which permits may free a limit of slots when they expire; nil
 	// means none does.
 	frees func(*naivePermit) bool
@@ -182,9 +184,11 @@ func (n *naive) classSlots(p *naivePool, lane string, class int, at admission.In
 			all = append(all, n.slotLimit(p, naiveLimit{Limit: l, reason: admission.PoolCap, frees: lower}, lower)...)
 		}
 	}
-	if l.Reserve = n.kept(p, lane, class, at); l.Reserve > 0 {
-		l.Name, l.Scope = "preferred_active", admission.ScopePool
-		all = append(all, n.slotLimit(p, naiveLimit{Limit: l, reason: admission.ReclaimWait, frees: anyone}, anyone)...)
+	if least, mayKeep := n.kept(p, lane, class, at); mayKeep > 0 {
+		l.Name, l.Scope, l.Reserve = "preferred_active", admission.ScopePool, least
+		kept := n.slotLimit(p, naiveLimit{Limit: l, reason: admission.ReclaimWait, frees: anyone, mayKeep: mayKeep}, anyone)[0]
+		kept.reason = onlyIf(least > 0, kept.reason)
+		all = append(all, kept)
 	}
 	return all
 }

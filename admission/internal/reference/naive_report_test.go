@@ -92,17 +92,46 @@ func (n *naive) reported(p *naivePool, d *naiveDemand, at admission.Instant) int
 }
 
 // kept are the slots that a grant has to leave free for what entitled tenants
-// reported: in the lanes above, and in its own if it is borrowed.
-func (n *naive) kept(p *naivePool, lane string, class int, at admission.Instant) int64 {
-	var kept int64
+// reported: in the lanes above, and in its own if it is borrowed. It is a range, because a lane
+// that is owed its min_share goes before the lanes above it, and keeps one slot from them.
+func (n *naive) kept(p *naivePool, lane string, class int, at admission.Instant) (least, most int64) {
+	own := p.rank(lane)
+	for rank, l := range p.lanes {
+		switch slots := n.keptIn(p, l.name, at); {
+		case rank > own && n.mayBeOwed(p, rank):
+			most += min(slots, 1)
+		case rank < own && n.mayBeOwed(p, own):
+			most += slots
+		case rank < own, rank == own && class == borrowing:
+			least, most = least+slots, most+slots
+		}
+	}
+	return least, most
+}
+
+// keptIn are the slots that the entitled tenants of a lane have reported demand for.
+func (n *naive) keptIn(p *naivePool, lane string, at admission.Instant) (slots int64) {
 	for _, t := range p.tenants {
 		for _, d := range t.demands {
-			if rank := p.rank(d.lane) - p.rank(lane); rank < 0 || rank == 0 && class == borrowing {
-				kept += max(0, min(n.reported(p, d, at), n.entitlement(p, d)))
+			if d.lane == lane {
+				slots += max(0, min(n.reported(p, d, at), n.entitlement(p, d)))
 			}
 		}
 	}
-	return kept
+	return slots
+}
+
+// mayBeOwed reports whether a lane has less than its min_share of the slots with one more in use, or may have
+// less than that of a POOL rate.
+func (n *naive) mayBeOwed(p *naivePool, rank int) bool {
+	share := p.policy.Lanes[rank].MinShare
+	if share == 0 || p.lanes[rank].draining {
+		return false
+	}
+	all, own := n.active(p, func(int) bool { return true }), n.active(p, func(r int) bool { return r == rank })
+	return share*(all+1) > 100*own || slices.ContainsFunc(p.policy.Buckets, func(b admission.BucketPolicy) bool {
+		return b.Scope == admission.ScopePool && !b.Concurrent && !b.OneShot
+	})
 }
 
 // trackFor names the buckets that some work takes from, by its category and the meters that it takes nothing of.

@@ -130,7 +130,7 @@ func (n *naive) deadline() admission.Instant {
 		if p := w.pool; w.detached == 0 && !n.contested(p, w) && !p.hastened() {
 			all := n.acquireLimits(p, w.d, w.op)
 			byWall := slices.ContainsFunc(all, func(l naiveLimit) bool { return l.awaitsRefund }) // see due
-			if wait := retryAfter(all); wait != admission.Absent && !n.withholds(p, all) && !byWall {
+			if wait := retryAfter(all); wait != admission.Absent && !n.withholds(p, all) && !keptIfOwed(all) && !byWall {
 				at = min(at, n.t.Add(wait))
 			}
 		}
