@@ -123,7 +123,7 @@ func (n *naive) configure() {
 	before, left := n.pools, n.leftBy(n.policy)
 	n.pools = nil
 	var unchanged []*naivePool
-	checkAt := map[*naiveKey]admission.Instant{} // an edit leaves the keys of a bucket alone if that keeps its kind
+	kept := map[*naiveKey]naiveKey{} // an edit leaves the keys of a bucket alone if that keeps its kind
 	for _, policy := range n.policy.Pools {
 		if i := slices.IndexFunc(before, func(p *naivePool) bool { return p.staysUnder(policy) }); i >= 0 {
 			n.pools, unchanged = append(n.pools, before[i]), append(unchanged, before[i])
@@ -131,7 +131,7 @@ func (n *naive) configure() {
 		}
 		for _, p := range before {
 			if p.policy.Name == policy.Name {
-				p.noteKeptKeys(policy, checkAt)
+				p.noteKeptKeys(policy, kept)
 			}
 		}
 		written := policy
@@ -155,7 +155,7 @@ func (n *naive) configure() {
 	}
 	for _, l := range left {
 		if l.lane == nil {
-			l.pool.noteKeptKeys(l.pool.policy, checkAt)
+			l.pool.noteKeptKeys(l.pool.policy, kept)
 			n.pools = append(n.pools, n.adopt(before, l.pool.policy, len(l.pool.policy.Lanes)))
 			l.pool.draining = true
 			for _, lane := range l.pool.lanes {
@@ -167,14 +167,16 @@ func (n *naive) configure() {
 	for _, p := range deleteIf(n.pools, func(p *naivePool) bool { return slices.Contains(unchanged, p) }) {
 		n.recount(p)
 		for _, k := range p.keys {
-			k.checkAt = orElse(checkAt[k], k.checkAt)
+			if was := kept[k]; was.checkAt != 0 {
+				k.checkAt, k.payer = was.checkAt, was.payer
+			}
 		}
 		n.review(p, func(*naiveWaiter) bool { return true })
 	}
 }
 
-// noteKeptKeys records the checks of the keys whose bucket changes at most its numbers.
-func (p *naivePool) noteKeptKeys(next admission.PoolPolicy, checkAt map[*naiveKey]admission.Instant) {
+// noteKeptKeys copies the keys whose bucket changes at most its numbers.
+func (p *naivePool) noteKeptKeys(next admission.PoolPolicy, kept map[*naiveKey]naiveKey) {
 	kind := func(b admission.BucketPolicy) admission.BucketPolicy {
 		b.Capacity, b.Refill, b.AdaptiveMin = 0, min(b.Refill, 1), min(b.AdaptiveMin, 1)
 		if b.Refill > 0 {
@@ -185,7 +187,7 @@ func (p *naivePool) noteKeptKeys(next admission.PoolPolicy, checkAt map[*naiveKe
 	for _, k := range p.keys {
 		was := kind(p.policy.Buckets[p.bucketNamed(k.name)])
 		if slices.ContainsFunc(next.Buckets, func(b admission.BucketPolicy) bool { return kind(b) == was }) {
-			checkAt[k] = k.checkAt
+			kept[k] = *k
 		}
 	}
 }
