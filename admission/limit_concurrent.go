@@ -2,6 +2,7 @@ package admission
 
 import (
 	"cmp"
+	"slices"
 
 	"github.com/admitd/admit/admission/internal/collection"
 	"github.com/admitd/admit/admission/internal/limit"
@@ -114,7 +115,11 @@ func (s *State) recountHeld(p *pool, tenants []*tenant, kept, only Names) {
 	for _, t := range tenants {
 		s.writeBuckets(t).ResetHeld(limit.TenantScope, kept)
 	}
-	s.eachHolder(p, func(permit *permitRow) {
+	each := s.eachHolder
+	if p.buckets.RecountsPayers(kept) {
+		each = s.eachHolderByAge
+	}
+	each(p, func(permit *permitRow) {
 		u := permit.Usage
 		u.Cost, u.Only = s.permits.unsettledCost(permit), cmp.Or(u.Only, only)
 		for b := range s.writeBuckets(permit.flow.tenant).Held(&u) {
@@ -124,4 +129,14 @@ func (s *State) recountHeld(p *pool, tenants []*tenant, kept, only Names) {
 			b.SetHolder(permit.holding(&b))
 		}
 	})
+}
+
+// eachHolderByAge is eachHolder with the oldest first.
+func (s *State) eachHolderByAge(p *pool, visit func(*permitRow)) {
+	var all []*permitRow
+	s.eachHolder(p, func(permit *permitRow) { all = append(all, permit) })
+	slices.SortStableFunc(all, func(a, b *permitRow) int { return cmp.Compare(a.fence, b.fence) })
+	for _, permit := range all {
+		visit(permit)
+	}
 }

@@ -1,7 +1,10 @@
 package limit
 
 import (
+	"slices"
+
 	"github.com/admitd/admit/admission/internal/collection"
+	"github.com/admitd/admit/admission/internal/packed"
 	"github.com/admitd/admit/admission/internal/policy"
 )
 
@@ -23,6 +26,12 @@ func (b *Bucket) Shared() bool { return b.spec.scope == policy.ScopePool || b.sp
 func (s *Set) HasAllTenants(name string) bool {
 	b := specNamed(s.keyed, name)
 	return b != nil && b.allTenants
+}
+
+// RecountsPayers reports whether a concurrent all_tenants bucket is not among those that an edit keeps. Its values then get
+// their payers from the order in which the live permits are charged.
+func (s *Set) RecountsPayers(kept packed.Names) bool {
+	return slices.ContainsFunc(s.keyed, func(b *spec) bool { return b.concurrent && b.allTenants && !kept.Has(b.name) })
 }
 
 // rowName returns the name of the row that a tenant uses for a value.

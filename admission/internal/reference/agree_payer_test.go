@@ -2,6 +2,7 @@ package reference
 
 import (
 	"testing"
+	"time"
 
 	"github.com/admitd/admit/admission"
 )
@@ -36,4 +37,17 @@ func TestAnEditOfNumbersLeavesAValueToItsFirstUser(t *testing.T) {
 	s.do(0, done(first))
 	s.apply(sharedHosts(4, ""))
 	want(t, "payer", s.payer(), "a")
+}
+
+func TestARecountGivesAValueToItsOldestHolder(t *testing.T) {
+	s := script(t, sharedHosts(3, ""))
+	first := s.acquire(visit("a"))
+	for i, tenant := range []string{"c", "b"} {
+		op := visit(tenant)
+		op.TTL = time.Minute / time.Duration(i+1)
+		s.acquire(op)
+	}
+	s.do(0, done(first))
+	s.apply(sharedHosts(3, "x,"))
+	want(t, "payer", s.payer(), "c")
 }

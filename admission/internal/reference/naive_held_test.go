@@ -18,6 +18,11 @@ func (n *naive) recount(p *naivePool) {
 				b.missing, b.holders = rat(ceil(b.missing)+want.tokens(policy)), append(b.holders, permit)
 			}
 		}
+		for _, k := range p.keysOf(policy) {
+			if k.checkAt == 0 && len(k.holders) > 0 {
+				k.payer = k.holders[0].tenant
+			}
+		}
 	}
 	n.countKeys(p)
 }
