@@ -153,7 +153,9 @@ func (t *keyTable) store(b *Bucket) {
 	t.storeLearned(b.key.name, b.state.learned)
 	t.storeExcess(b.key.name, b.state.excess)
 	paused := t.storePause(b)
+	payer := b.key.user
 	if b.spec.concurrent && b.key.stored && b.state.used == 0 { // remove it now, because its next check may be longestKeyCheck away
+		payer = payerOf(t.payers, b.key.name) // a paused row is added again below
 		t.remove(&b.key)
 	}
 	if !b.key.stored {
@@ -166,7 +168,7 @@ func (t *keyTable) store(b *Bucket) {
 	row := keyRow{hash: b.key.hash, name: b.key.name, checkAt: b.key.checkAt}
 	row.setState(&b.state)
 	if _, replaced := t.rows.Set(row); !replaced {
-		t.count(row.name, b.key.user)
+		t.count(row.name, payer)
 	}
 }
 

@@ -51,3 +51,12 @@ func TestARecountGivesAValueToItsOldestHolder(t *testing.T) {
 	s.apply(sharedHosts(3, "x,"))
 	want(t, "payer", s.payer(), "c")
 }
+
+func TestAPausedValueStaysWithItsFirstUser(t *testing.T) {
+	s := script(t, sharedHosts(3, ""))
+	first, last := done(s.acquire(visit("a"))), done(s.acquire(visit("b")))
+	first.Outcome, first.Bucket, first.RetryAfter = admission.OutcomeThrottled, "host", time.Minute
+	s.do(0, first)
+	s.do(0, last)
+	want(t, "payer", s.payer(), "a")
+}
