@@ -287,3 +287,15 @@ func TestARetryOfASpentGrantHoldsNoLock(t *testing.T) {
 	want(t, "replayed", retry.Replayed, true)
 	want(t, "has a lock", retry.Permit.HasLock, false)
 }
+
+func TestAWaiterThatAnEditShedsIsToldItsTenantsNewLimits(t *testing.T) {
+	shared := admission.BucketPolicy{Name: "shared", Scope: admission.ScopePool, Capacity: 2, Refill: 1, Period: time.Hour}
+	s := script(t, admission.PoolPolicy{Buckets: []admission.BucketPolicy{shared}})
+	s.acquire(ask("a", 2))
+	op := ask("a", 2)
+	op.MaxWait = time.Minute
+	s.do(0, op)
+	shared.Capacity = 1
+	s.apply(admission.PoolPolicy{Buckets: []admission.BucketPolicy{shared, {Name: "own", Scope: admission.ScopeTenant, Blocked: true}}})
+	want(t, "limits", len(refusal(t, s.core.Ended()[0].Result).Blocking), 2)
+}
