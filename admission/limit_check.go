@@ -100,10 +100,24 @@ func (c *limitCheck) behindAside(b *limit.Bucket, asked int64) bool {
 		return c.asides.holdBack(c.rank, b, asked, c.need.noWait)
 	}
 	if b.AllTenants() {
-		return c.flow.behindOnValue(&c.need, b, asked, c.now)
+		return !c.firstOnValue(b) && c.flow.behindOnValue(&c.need, b, asked, c.now)
 	}
 	aside := c.sums.tokens(c.flow, &c.need, b, asked, c.now)
 	return aside > 0 && c.contested(b) && b.Shortage(asked, aside) != limit.None
+}
+
+// firstOnValue reports whether the request is the first waiter in the line of an all_tenants bucket, and no ticket holds
+// tokens from it.
+func (c *limitCheck) firstOnValue(b *limit.Bucket) bool {
+	if !c.need.single || c.need.seq == notWaiting {
+		return false
+	}
+	line := c.pool.values.lineOf(b)
+	if line == nil || line.kept(b, c.flow.lane.rank, false) > 0 {
+		return false
+	}
+	_, first, ok := c.pool.values.firstWork(line)
+	return ok && first.waiter != nil && first.seq == c.need.seq
 }
 
 // seesPause reports whether a paused or blocked bucket refuses a request although the request takes no tokens
