@@ -299,3 +299,14 @@ func TestAWaiterThatAnEditShedsIsToldItsTenantsNewLimits(t *testing.T) {
 	s.apply(admission.PoolPolicy{Buckets: []admission.BucketPolicy{shared, {Name: "own", Scope: admission.ScopeTenant, Blocked: true}}})
 	want(t, "limits", len(refusal(t, s.core.Ended()[0].Result).Blocking), 2)
 }
+
+func TestALateReportIsARepeatWhateverLedgerKeysNothingRecords(t *testing.T) {
+	s := script(t, admission.PoolPolicy{})
+	op := done(s.acquire(ask("a", 1)))
+	op.ActualCost = 5
+	s.do(time.Minute)
+	s.do(0, op)
+	again := *op
+	again.LedgerKeys = "user=1:u,"
+	want(t, "settled late", s.do(0, &again)[0].(*admission.ReleaseResult).SettledLate, true)
+}

@@ -35,7 +35,6 @@ type naivePermit struct {
 	bill              naiveBill
 	costIfLost        int64
 	costsIfLost       admission.Amounts
-	ledgerKeys        admission.Keys
 
 	batch     bool         // for several entries; nobody has its token
 	whole     *naivePermit // the batch that it is a part of, or nil
@@ -139,7 +138,6 @@ func (n *naive) renew(op *admission.Renew) *admission.RenewResult {
 			if renewal = n.renewOne(p, op); renewal.Result == admission.LeaseRenewed && p.whole == nil {
 				n.lower(p, op)
 				p.costIfLost, p.costsIfLost = cmp.Or(op.CostIfLost, p.costIfLost), cmp.Or(op.CostsIfLost, p.costsIfLost)
-				p.ledgerKeys = cmp.Or(op.LedgerKeys, p.ledgerKeys)
 			}
 			if p.call != nil && renewal.Result != admission.LeaseLost {
 				calls = append(calls, p.call)
@@ -233,7 +231,7 @@ func (n *naive) release(op *admission.Release) *admission.ReleaseResult {
 	n.endLoan(p)
 	ignored = n.settlePermit(p, op, tenantOnly) || ignored
 	ignored = n.observe(p, op.Observed, tenantOnly) || ignored
-	p.bill, p.ledgerKeys = billOf(op), cmp.Or(op.LedgerKeys, p.ledgerKeys)
+	p.bill = billOf(op)
 	n.remember(p, admission.LeaseAlreadyReleased)
 	if p.whole != nil {
 		n.endWhole(p)

@@ -86,7 +86,6 @@ func (p *naivePermit) owed(bill naiveBill, c naiveCharge, terms naiveTerms) int6
 // settleLate replaces the bill of a permit that has ended, and reports whether the release's now stands.
 func (n *naive) settleLate(e naiveEnded, op *admission.Release) bool {
 	p, bill := e.permit, billOf(op)
-	keys := cmp.Or(op.LedgerKeys, p.ledgerKeys)
 	reported := bill.cost != admission.Absent || bill.costs != "" || bill.unbilled
 	free := bill.outcome == admission.OutcomeNotStarted || bill.outcome == admission.OutcomeThrottled
 	refund := bill.unbilled && !p.bill.unbilled || free && bill.outcome != p.bill.outcome
@@ -99,7 +98,7 @@ func (n *naive) settleLate(e naiveEnded, op *admission.Release) bool {
 			bill.cost, bill.unbilled = p.bill.cost, p.bill.unbilled
 		}
 	}
-	same := bill == p.bill && keys == p.ledgerKeys
+	same := bill == p.bill
 	switch {
 	case p.asked > 0, !reported, e.result != admission.LeaseLost && !op.Amend:
 		return false
@@ -124,7 +123,7 @@ func (n *naive) settleLate(e naiveEnded, op *admission.Release) bool {
 			}
 		}
 	}
-	p.bill, p.ledgerKeys = bill, keys
+	p.bill = bill
 	n.countKeys(pool)
 	if tracked {
 		n.introduce(pool, t)
