@@ -223,8 +223,8 @@ func (s *State) requeueEdited(p *pool, e *poolEdit, totals bool) {
 		p.startSweep()
 	}
 	if e.routing || e.lanes || e.atOnce {
-		if p.rollsOut() && !p.large() { // a waiter that is shed must be told its tenant's new limits too
-			s.changeSettings(p, slices.DeleteFunc(p.named.Items(), func(t *tenant) bool { return t.waiting == 0 || t.current() }))
+		if p.waiting > 0 && p.rollsOut() && !p.large() { // a waiter that is shed must be told its tenant's new limits too
+			s.changeSettings(p, slices.DeleteFunc(p.named.Items(), (*tenant).current))
 		}
 		s.endExhausted(p)
 		s.reviewWaiters(p.waiting, func(t *tenant) bool { return t.pool == p }, func(*waiter) bool { return true })

@@ -310,3 +310,16 @@ func TestALateReportIsARepeatWhateverLedgerKeysNothingRecords(t *testing.T) {
 	again.LedgerKeys = "user=1:u,"
 	want(t, "settled late", s.do(0, &again)[0].(*admission.ReleaseResult).SettledLate, true)
 }
+
+func TestAReportOutlastsTheEditThatShedsItsLanesLastWaiter(t *testing.T) {
+	bucket := admission.BucketPolicy{Name: "b", Scope: admission.ScopePool, Capacity: 2, Refill: 1, Period: time.Hour}
+	s := script(t, admission.PoolPolicy{Buckets: []admission.BucketPolicy{bucket}})
+	s.do(0, done(s.acquire(ask("a", 2))))
+	op := ask("a", 2)
+	op.MaxWait = time.Minute
+	s.do(0, op, &admission.ReportDemand{Pool: "p", Tenant: "b", Backlog: 5})
+	bucket.Capacity = 1
+	next := admission.PoolPolicy{Name: "p", Buckets: []admission.BucketPolicy{bucket}, Lanes: []admission.LanePolicy{{Name: "other"}}}
+	s.do(0, admission.ApplyPolicy{Policy: admission.Policy{Pools: []admission.PoolPolicy{next}}, ExpectedRevision: admission.AnyRevision, Drain: true})
+	want(t, "depth", s.core.Health(s.at, s.wall, "p")[0].Lanes[1].Depth, 5)
+}
