@@ -361,3 +361,16 @@ func writeForwardAuthError(w http.ResponseWriter, err error, badHeader bool) {
 	}
 	http.Error(w, text, code)
 }
+
+// receiveError returns the status of a request that did not arrive whole.
+func receiveError(err error) error {
+	if _, ok := status.FromError(err); ok {
+		return err
+	}
+	return status.Errorf(codes.Internal, "receive the request: %v", err)
+}
+
+// tooLargeError has the code that gRPC gives to other methods' requests of that size.
+func tooLargeError(size int) error {
+	return status.Errorf(codes.ResourceExhausted, "the request has %d bytes, larger than max %d; send fewer items", size, maxReceiveBytes)
+}

@@ -6,10 +6,8 @@ import (
 	"net"
 
 	"google.golang.org/grpc"
-	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/encoding"
 	"google.golang.org/grpc/mem"
-	"google.golang.org/grpc/status"
 
 	admitv1 "github.com/admitd/admit/proto/admit/v1"
 	"github.com/admitd/admit/server/internal/limiter"
@@ -73,7 +71,7 @@ func (d *dispatcher) receive(ctx context.Context, stream messageReader, req any)
 	}
 	size := int(binary.BigEndian.Uint32(header[1:]))
 	if size > maxReceiveBytes {
-		return status.Errorf(codes.ResourceExhausted, "the request has %d bytes, larger than max %d; send fewer items", size, maxReceiveBytes)
+		return tooLargeError(size)
 	}
 	wait, err := d.waits.enterUpload(ctx, size)
 	if err != nil {
@@ -86,12 +84,4 @@ func (d *dispatcher) receive(ctx context.Context, stream messageReader, req any)
 	}
 	defer data.Free()
 	return d.codec.Unmarshal(data, req)
-}
-
-// receiveError returns the status of a request that did not arrive whole.
-func receiveError(err error) error {
-	if _, ok := status.FromError(err); ok {
-		return err
-	}
-	return status.Errorf(codes.Internal, "receive the request: %v", err)
 }
