@@ -325,3 +325,19 @@ func TestScheduleReportsWorkThatWillNotRun(t *testing.T) {
 	want(t, "a past deadline", schedule("second", late), ScheduledJob{Status: Scheduled, dead: true})
 	want(t, "its retry", schedule("second", late), ScheduledJob{Status: ScheduleUnchanged, dead: true})
 }
+
+func TestALowerMaxReachesAWaitingJob(t *testing.T) {
+	for level, claims := range map[FeatureLevel]int{Level9: 0, Level10: 1} {
+		policy := PoolPolicy{MaxActive: 1, Cadences: []CadencePolicy{{Name: "slow", Base: 8 * time.Hour, Max: 8 * time.Hour}}}
+		s := tellAt(t, level, policy)
+		job := in(0, "a", "feed")
+		job.Cadence = "slow"
+		s.plan(job)
+		s.release(s.poll(1)[0].Permit.Token)
+		policy.Cadences = []CadencePolicy{{Name: "slow", Base: time.Minute, Max: time.Minute}}
+		s.put(policy)
+		s.wait(time.Second)
+		s.wait(time.Minute)
+		want(s, fmt.Sprint("claims at level ", level), len(s.poll(1)), claims)
+	}
+}

@@ -155,7 +155,6 @@ var ruleLevels = [ruleCount]FeatureLevel{
 	jobsFollowCadence:     Level10,
 	rememberCancelledDone: Level10,
 	claimsStateAttempts:   Level10,
-	prepaidCharges:        Level10,
 	missedKeepsLock:       Level10,
 	recordDelays:          Level10,
 	failuresKeepTurn:      Level10,

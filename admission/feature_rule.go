@@ -301,8 +301,6 @@ const (
 	rememberCancelledDone
 	// claimsStateAttempts: a claim reports the max_attempts that its job or the policy states.
 	claimsStateAttempts
-	// prepaidCharges: State.Prepay deducts what earlier grants took for the same work.
-	prepaidCharges
 	// missedKeepsLock: work that found its lock busy when its key had tokens keeps the lock until it has them again.
 	missedKeepsLock
 	// recordDelays: a job counts all the 429s of its run. Its finished record keeps them, its last failure code and its
