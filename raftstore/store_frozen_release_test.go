@@ -51,6 +51,9 @@ func (n *node) wantListing(release frozen.Release, name string) {
 	if release.Level >= 9 {
 		got += n.level9Contents()
 	}
+	if release.Level >= 10 {
+		got += n.level10Contents()
+	}
 	// A listing has the level at which it was written, and a node raises it.
 	got = strings.Replace(got, fmt.Sprintf("feature level %d,", admission.LatestLevel()), fmt.Sprintf("feature level %d,", release.Level), 1)
 	release.WantListing(n.t, filepath.Join("testdata", name+".txt"), got)
@@ -108,6 +111,34 @@ func (n *node) level9Contents() string {
 			for _, job := range jobs {
 				fmt.Fprintf(&b, "job %s/%s/%s: category %q, cadence %q, max_attempts %d, fence %d\n",
 					pool.Name, job.Tenant, job.Key, job.Category, job.Cadence, job.MaxAttempts, job.Fence)
+			}
+		}
+	})
+	return b.String()
+}
+
+// level10Contents lists minimum shares, buckets of all tenants, each tenant's groups, and the finished jobs' lanes and delays.
+func (n *node) level10Contents() string {
+	n.t.Helper()
+	var b strings.Builder
+	n.View(func(st *admission.State, at admission.Instant, _ admission.Wall) {
+		for _, pool := range servedPools(st) {
+			for _, lane := range pool.Lanes {
+				fmt.Fprintf(&b, "lane %s/%s: min_share %d\n", pool.Name, lane.Name, lane.MinShare)
+			}
+			for _, bucket := range pool.Buckets {
+				fmt.Fprintf(&b, "bucket %s/%s: all_tenants %t\n", pool.Name, bucket.Name, bucket.AllTenants)
+			}
+			tenants, _ := st.ListTenants(at, pool.Name, "", 100)
+			for _, tenant := range tenants {
+				groups, _ := st.ListGroups(pool.Name, tenant.Share.ID, "", 100)
+				for _, g := range groups {
+					fmt.Fprintf(&b, "group %s/%s/%s: %d queued, %d running, %d dead\n", pool.Name, tenant.Share.ID, g.Name, g.Queued, g.Running, g.Dead)
+				}
+			}
+			finished, _ := st.ListFinished(at, pool.Name, admission.FinishedFilter{}, 100)
+			for _, job := range finished.Jobs {
+				fmt.Fprintf(&b, "finished job %s/%s/%s: lane %q, %d 429s, failure code %q\n", pool.Name, job.Tenant, job.Key, job.Lane, job.Throttles, job.FailureCode)
 			}
 		}
 	})

@@ -7,7 +7,7 @@ export ADMIT_ADDR=$ip:31000
 http=$ip:31001
 
 start_node() {
-	admitd --data "$1" --grpc-addr "$ADMIT_ADDR" --http-addr "$http" >>node.log 2>&1 &
+	admitd --data "$1" --grpc-addr "$ADMIT_ADDR" --http-addr "$http" --http-read-only=false >>node.log 2>&1 &
 	node=$!
 	await curl -fsS "http://$http/readyz"
 }
@@ -110,6 +110,24 @@ categories_workload() {
 	admitctl tenant set kinds "$tenant" --weight 5
 }
 
+# crawl_workload TENANT leaves jobs that wait for a host of all tenants or named their next run, and deletes a tenant.
+crawl_workload() {
+	local tenant=$1
+	job() { admitctl due schedule crawl --tenant "$tenant" --category page --group site --key "$@"; }
+	finish() { admitctl release "$(claim crawl "$tenant")" "$@"; }
+
+	job snoozed && finish --outcome SNOOZED --next-run 5h
+	job again && finish --next-run 6h
+	job recovered && finish --outcome FAILED --failure-code http.503
+	admitctl due run crawl --tenant "$tenant" --key recovered && finish
+	job overestimated --cost 50 && finish --actual-cost 5
+	job first --keys "host=$tenant.example,region=eu" && claim crawl "$tenant"
+	job second --keys "host=$tenant.example"
+	admitctl due schedule crawl --tenant "guest-$tenant" --category page --key third --keys "host=$tenant.example"
+	admitctl due schedule crawl --tenant "deleted-$tenant" --category preview --key gone
+	admitctl tenant delete crawl "deleted-$tenant"
+}
+
 # A node takes a snapshot after 64 MiB of log. The same jobs over and over compress well.
 force_snapshot() {
 	local name
@@ -128,11 +146,13 @@ record_node() {
 	admitctl policy apply "$here/policy.yaml"
 	workload acme
 	categories_workload acme
+	crawl_workload acme
 	force_snapshot
-	sed 's/base: 1h, factor: 2/base: 2h, factor: 3/; s/max_attempts: 3/max_attempts: 4/' "$here/policy.yaml" >edited.yaml
+	sed 's/base: 1h, factor: 2/base: 2h, factor: 3/; s/max_attempts: 3/max_attempts: 4/; /name: retired/d' "$here/policy.yaml" >edited.yaml
 	admitctl policy apply edited.yaml
 	workload beta
 	categories_workload beta
+	crawl_workload beta
 	admitctl cluster backup backup.bin
 	stop "$node"
 	freeze_dir node datadir
@@ -150,6 +170,7 @@ record_upgraded_node() {
 	admitctl policy apply --force "$here/policy.yaml"
 	workload acme
 	categories_workload acme
+	crawl_workload acme
 	stop "$node"
 	freeze_dir upgraded upgraded-datadir
 }

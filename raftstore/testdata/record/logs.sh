@@ -39,7 +39,7 @@ go test -c -overlay "$work/overlay.json" -o "$work/" ./admission "./$scenario" .
 
 export RECORD_TO=$work/entries RECORD_NODES=$work/nodes
 (cd admission && "$work/admission.test" -test.short -test.parallel 1 -test.skip '^TestRecord(Histories|Nodes)$' -rapid.seed 1 -rapid.checks 1) ||
-	echo "Only tests that count allocations may fail above, because the hook allocates."
+	echo "Only two kinds of test may fail above: those that count allocations, as the hook allocates, and those that need many histories."
 (cd admission && "$work/admission.test" -test.run '^TestRecord(Histories|Nodes)$')
 (cd "$scenario" && "$work/scenario.test" -test.run '^TestRecordScenarios$')
 

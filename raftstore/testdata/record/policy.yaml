@@ -47,5 +47,19 @@ pools:
     rules:
     - {name: kept, match: {customer: "*"}, tenant: "{customer}", keep_tenant_names: true, buckets: [exports]}
     - {name: hashed, match: {user: "*"}, tenant: "{user}", keep_tenant_names: false, buckets: [exports]}
+- name: crawl
+  permit_ttl: 24h
+  max_active: 10
+  fairness: {unit: COST}
+  finished_jobs: {}
+  events: {}
+  usage: {}
+  buckets:
+  - {name: host, scope: KEY, key: host, all_tenants: true, capacity: 1, refill: 1, period: 24h, charge: PERMIT}
+  - {name: retired, scope: KEY, key: region, capacity: 100, refill: 100, period: 1s}
+  lanes: [{name: urgent}, {name: bulk, min_share: 20}]
+  categories: {preview: urgent, page: bulk}
+  retry: {base: 2h, max: 8h}
+  tenants: {defaults: {max_active: 5}}
 - name: filler
   tenants: {defaults: {max_active: 1}}

@@ -20,6 +20,8 @@ func limits(name string) (maxIndex uint64, maxBytes int) {
 	switch name {
 	case "directed/TestABurstBehindOneKeyIsParkedInSteps": // its rule applies only to thousands of jobs
 		return 12, 512 << 10
+	case "directed/TestIdleCustomersLoseTheirFlowsAndKeepTheirQuota": // its rule applies only to thousands of tenants
+		return 55, 512 << 10
 	default:
 		return 300, 48 << 10
 	}
