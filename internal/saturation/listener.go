@@ -4,12 +4,13 @@ import (
 	"container/list"
 	"net"
 	"sync"
+	"sync/atomic"
 	"time"
 )
 
 // Listener wraps l to keep at most n connections open; further ones wait. Unlike
 // netutil.LimitListener, it calls Reached when it is full, and again each second while
-// it stays full. An HTTP server sets TrackIdle as its ConnState.
+// it stays full. An HTTP server sets TrackIdle as its ConnState, and a gRPC server calls MarkIdle.
 func (m *Monitor) Listener(l net.Listener, limit Limit, n int) net.Listener {
 	return &listener{Listener: l, full: func() { m.Reached(limit) }, open: make(chan struct{}, n), closed: make(chan struct{})}
 }
@@ -21,7 +22,7 @@ type listener struct {
 	closing      sync.Once
 
 	mu sync.Mutex
-	// idle has the connections that are between two HTTP requests, the longest idle first.
+	// idle has the connections that were last seen without a call, the longest idle first.
 	idle list.List
 }
 
@@ -34,7 +35,7 @@ func (l *listener) Accept() (net.Conn, error) {
 		<-l.open
 		return nil, err
 	}
-	return &conn{Conn: c, listener: l, release: sync.OnceFunc(func() { <-l.open })}, nil
+	return &conn{Conn: c, listener: l}, nil
 }
 
 func (l *listener) awaitRoom() bool {
@@ -61,13 +62,18 @@ func (l *listener) Close() error {
 type conn struct {
 	net.Conn
 	listener *listener
-	release  func()
-	// idle is its place in listener.idle, or nil. The listener's lock guards it and idleSince.
+	closed   atomic.Bool
+	// idle is its place in listener.idle, or nil. The listener's lock guards it and the fields below.
 	idle      *list.Element
 	idleSince time.Time
+	user      User
 }
 
 func (c *conn) Close() error {
-	defer c.release()
-	return c.Conn.Close()
+	err := c.Conn.Close()
+	if !c.closed.Swap(true) {
+		c.setIdle(false, nil)
+		<-c.listener.open
+	}
+	return err
 }

@@ -2,12 +2,20 @@ package apitest
 
 import (
 	"context"
+	"net"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
+	"google.golang.org/grpc"
+	"google.golang.org/grpc/connectivity"
+	"google.golang.org/grpc/credentials/insecure"
 	"google.golang.org/grpc/test/bufconn"
 
+	"github.com/admitd/admit/internal/dev/bubble"
+	"github.com/admitd/admit/internal/saturation"
+	admitv1 "github.com/admitd/admit/proto/admit/v1"
 	"github.com/admitd/admit/server"
 )
 
@@ -69,4 +77,35 @@ func TestServeAfterStop(t *testing.T) {
 	if _, err := l.Accept(); err == nil {
 		t.Error("the listener is open")
 	}
+}
+
+func TestLeakedConnectionsLockNoCallerOut(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
+		s, err := server.New(StoreWithPolicy(t), server.Options{}, Discard(), prometheus.NewRegistry())
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer func() { s.Stop(Soon(t)) }()
+		l := bufconn.Listen(1 << 16)
+		limits := Succeeds(saturation.Watch(Discard(), prometheus.NewRegistry(), saturation.Connections))(t)
+		go func() { _ = s.Serve(limits.Listener(l, saturation.Connections, 3)) }()
+		dial := func() *grpc.ClientConn {
+			c := Succeeds(grpc.NewClient("passthrough:///node", grpc.WithTransportCredentials(insecure.NewCredentials()),
+				grpc.WithContextDialer(func(ctx context.Context, _ string) (net.Conn, error) { return l.DialContext(ctx) })))(t)
+			t.Cleanup(func() { _ = c.Close() })
+			return c
+		}
+		watcher, unused := dial(), dial()
+		watch := Succeeds(admitv1.NewStatusServiceClient(watcher).WatchShedding(t.Context(), &admitv1.WatchSheddingRequest{Pool: "email"}))(t)
+		Succeeds(watch.Recv())(t)
+		unused.Connect()
+		synctest.Wait()
+		for range 5 {
+			Succeeds(admitv1.NewStatusServiceClient(dial()).TopShed(Soon(t), &admitv1.TopShedRequest{Pool: "email"}))(t)
+			time.Sleep(2 * time.Second)
+		}
+		if watcher.GetState() != connectivity.Ready || unused.GetState() != connectivity.Idle {
+			t.Errorf("the connection with a watch is %v, and the unused one %v", watcher.GetState(), unused.GetState())
+		}
+	})
 }

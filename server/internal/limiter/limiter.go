@@ -268,7 +268,8 @@ func (t *ticket) leave() {
 // origin is a connection's remote address, with the counters of its calls in flight.
 type origin struct {
 	net.Addr
-	open atomic.Int64
+	local net.Addr
+	open  atomic.Int64
 	// streams counts all of its open calls, also those that wait.
 	streams atomic.Int32
 	// extra has, for each of batchMethods, the weight minus one that the next call is assumed to have. See Weigh.
@@ -289,7 +290,9 @@ func (l CountedListener) Accept() (net.Conn, error) {
 	if err != nil {
 		return nil, err
 	}
-	return &countedConn{conn, &origin{Addr: conn.RemoteAddr()}}, nil
+	from := &origin{Addr: conn.RemoteAddr(), local: conn.LocalAddr()}
+	saturation.MarkIdle(from.local, from)
+	return &countedConn{conn, from}, nil
 }
 
 type countedConn struct {

@@ -16,7 +16,7 @@ import (
 func (l *Limiter) CountUnary(next grpc.UnaryServerInterceptor) grpc.UnaryServerInterceptor {
 	return func(ctx context.Context, req any, info *grpc.UnaryServerInfo, handler grpc.UnaryHandler) (any, error) {
 		if from := l.openStream(ctx); from != nil {
-			defer from.streams.Add(-1)
+			defer from.closeStream()
 		}
 		return next(ctx, req, info, handler)
 	}
@@ -25,7 +25,7 @@ func (l *Limiter) CountUnary(next grpc.UnaryServerInterceptor) grpc.UnaryServerI
 // CountStream is an interceptor that does the same for streaming calls.
 func (l *Limiter) CountStream(srv any, stream grpc.ServerStream, _ *grpc.StreamServerInfo, handler grpc.StreamHandler) error {
 	if from := l.openStream(stream.Context()); from != nil {
-		defer from.streams.Add(-1)
+		defer from.closeStream()
 	}
 	return handler(srv, stream)
 }
@@ -38,3 +38,12 @@ func (l *Limiter) openStream(ctx context.Context) *origin {
 	}
 	return from
 }
+
+func (o *origin) closeStream() {
+	if o.streams.Add(-1) == 0 {
+		saturation.MarkIdle(o.local, o)
+	}
+}
+
+// Busy implements saturation.User.
+func (o *origin) Busy() bool { return o.streams.Load() > 0 || o.open.Load() > 0 }

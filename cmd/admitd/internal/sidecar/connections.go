@@ -2,6 +2,7 @@ package sidecar
 
 import (
 	"context"
+	"net"
 	"sync/atomic"
 
 	"google.golang.org/grpc/stats"
@@ -9,7 +10,7 @@ import (
 	"github.com/admitd/admit/internal/saturation"
 )
 
-// maxConnections limits the worker connections that are served at once. Further connections wait.
+// maxConnections limits the worker connections that are served at once. Further connections wait, or replace idle ones.
 const maxConnections = 1024
 
 // connections is a gRPC stats handler that creates a worker for each connection, and notifies the
@@ -33,7 +34,26 @@ func workerOf(ctx context.Context) *worker {
 // TagConn implements stats.Handler.
 func (c *connections) TagConn(ctx context.Context, info *stats.ConnTagInfo) context.Context {
 	peer, _ := info.RemoteAddr.(peerAddr)
-	return context.WithValue(ctx, workerKey{}, &worker{holds: make(map[*hold]struct{}), pid: peer.pid})
+	w := &worker{holds: make(map[*hold]struct{}), pid: peer.pid}
+	w.conn = &workerConn{worker: w, table: c.table, local: info.LocalAddr}
+	w.conn.markIdle()
+	return context.WithValue(ctx, workerKey{}, w)
+}
+
+// workerConn tells the listener whether it may close a worker's connection.
+type workerConn struct {
+	worker *worker
+	table  *table
+	local  net.Addr
+}
+
+func (c *workerConn) markIdle() { saturation.MarkIdle(c.local, c) }
+
+// Busy implements saturation.User.
+func (c *workerConn) Busy() bool {
+	c.table.mu.Lock()
+	defer c.table.mu.Unlock()
+	return c.worker.streams.Load() > 0 || len(c.worker.holds) > 0
 }
 
 // HandleConn implements stats.Handler.
@@ -58,6 +78,8 @@ func (c *connections) HandleRPC(ctx context.Context, s stats.RPCStats) {
 			c.table.metrics.limits.Reached(saturation.Streams)
 		}
 	case *stats.End:
-		workerOf(ctx).streams.Add(-1)
+		if w := workerOf(ctx); w.streams.Add(-1) == 0 && w.conn != nil {
+			w.conn.markIdle()
+		}
 	}
 }

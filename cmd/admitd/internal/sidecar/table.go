@@ -43,6 +43,7 @@ type worker struct {
 	pid int
 	// streams counts the calls that are open on its connection.
 	streams atomic.Int32
+	conn    *workerConn
 }
 
 func newTable(opts Options, m *metrics) *table {
