@@ -62,12 +62,16 @@ func TestInFrontOfLiteLLM(t *testing.T) {
 	reports(`admit_proxy_tokens_total{kind="input",route="/"} 70`)
 	reports(`admit_proxy_tokens_total{kind="output",route="/"} 30`)
 
-	for _, status := range []int64{500, 529} {
-		calls.Store(0)
-		refuseWith.Store(status)
-		if c := stream(t.Context(), p.url, "a", 100); !strings.Contains(fmt.Sprint(c.err), "status 500") || calls.Load() != 1 {
-			t.Errorf("after a %d: %v, in %d calls", status, c.err, calls.Load())
-		}
+	calls.Store(0)
+	refuseWith.Store(http.StatusInternalServerError)
+	if c := stream(t.Context(), p.url, "a", 100); !strings.Contains(fmt.Sprint(c.err), "status 500") || calls.Load() != 1 {
+		t.Errorf("after a 500: %v, in %d calls", c.err, calls.Load())
+	}
+
+	calls.Store(0)
+	refuseWith.Store(529) // overloaded
+	if c := stream(t.Context(), p.url, "a", 100); c.err != nil || calls.Load() != 2 {
+		t.Errorf("after a 529: %v, in %d calls", c.err, calls.Load())
 	}
 
 	stalls.Store(true)
