@@ -26,7 +26,7 @@ func (c *census) checkValueLines(p *pool) {
 		source source
 	}
 	seats, kept, keepers := map[seatID]lineSeat{}, map[*laneLine]map[keptIn]int64{}, map[*tenant]int{}
-	parked, holds, holdsIn := 0, 0, map[*laneLine]int{}
+	parked, holds, holdsIn, claims := 0, 0, map[*laneLine]int{}, map[*turn]int{}
 	for _, w := range all {
 		f, ticket, key := w.flow(), w.ticket(), w.ticket().Key
 		if ticket.Missed && w.parking().forKey() || ticket.Kept != "" {
@@ -58,6 +58,9 @@ func (c *census) checkValueLines(p *pool) {
 		if ticket.Kept != "" {
 			holds++
 			holdsIn[line.in(f.lane)]++
+			if w.queue != nil && !ticket.Yields {
+				claims[id.turn]++
+			}
 		}
 		for bucket, n := range ticket.Kept.All() {
 			of := kept[line.in(f.lane)]
@@ -78,6 +81,9 @@ func (c *census) checkValueLines(p *pool) {
 		if _, listed := v.waiting.Get(t); listed {
 			waiting[t.in]++
 		}
+		_, claiming := v.claiming.Get(t)
+		c.equal("claims of a turn", t.claims, claims[t])
+		c.equal("whether a turn is claiming", claiming, t.claims > 0)
 		c.checkTurnRow(v, t.row())
 	}
 	for _, l := range v.byValue {
@@ -100,6 +106,7 @@ func (c *census) checkValueLines(p *pool) {
 	c.equal("seats", counted, len(seats))
 	c.equal("rows of lines", v.rows.Len(), rows)
 	c.equal("work in lines", v.parked.Len(), parked)
+	c.equal("claiming turns", v.claiming.Len(), len(claims))
 	c.equal("holds", v.holds.Len(), holds)
 	c.equal("unsettled lines", len(v.changed)+len(v.emptied), 0)
 	for _, t := range p.tenants.Unordered() {

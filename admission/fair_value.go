@@ -23,8 +23,9 @@ type valueLines struct {
 	byValue map[keyID]*valueLine
 	turns   map[turnID]*turn
 	rows    collection.Tree[TurnRow]
-	// waiting has the turns that can get a ticket. parked has the work in the lines, and holds the tickets that keep tokens.
-	waiting       collection.Tree[*turn]
+	// waiting has the turns that can get a ticket, and claiming those whose jobs have a ticket that keeps tokens.
+	waiting, claiming collection.Tree[*turn]
+	// parked has the work in the lines, and holds the tickets that keep tokens.
 	parked, holds collection.Tree[lineWork]
 	timers        collection.Tree[*valueLine]
 	// changed and emptied are for settle. They are empty between log entries.
@@ -36,7 +37,7 @@ type valueLines struct {
 func newValueLines() valueLines {
 	return valueLines{
 		rows: collection.NewTree(turnRowLess), waiting: collection.NewTree(turnLess), timers: collection.NewTree(valueTimerLess),
-		parked: collection.NewTree(lineWorkLess), holds: collection.NewTree(lineWorkLess),
+		parked: collection.NewTree(lineWorkLess), holds: collection.NewTree(lineWorkLess), claiming: collection.NewTree(turnLess),
 	}
 }
 
@@ -87,6 +88,8 @@ type turn struct {
 	seats []lineSeat
 	// waiting means that a seat has parked work and no ticket.
 	waiting bool
+	// claims counts the tickets of its jobs that hold tokens from its own lane.
+	claims int
 }
 
 // lineSeat counts the work of one source in a turn. ticket is the seq of the work that has its ticket, or 0.
@@ -210,7 +213,7 @@ func (f *flow) behindOnValue(n *need, b *limit.Bucket, asked int64, now Instant)
 		return !v.spares(line, b, asked, now)
 	}
 	kept := line.kept(b, f.lane.rank, rank < f.lane.rank)
-	kept += line.withheld(b, f.lane.rank, now)
+	kept += withheld(b, line.pacedUntil(b, f.lane.rank), now)
 	return kept > 0 && b.Shortage(asked, kept) != limit.None
 }
 
@@ -225,7 +228,7 @@ func (v *valueLines) spares(l *valueLine, b *limit.Bucket, asked int64, now Inst
 		return false
 	}
 	needs, _ := b.ChargeFor(new(first.usage()))
-	kept += l.withheld(b, first.flow().lane.rank, now)
+	kept += withheld(b, l.pacedFor(first, b), now)
 	return b.Gives(asked, kept+needs) && l.tokensAt(first, now) > now
 }
 

@@ -36,6 +36,10 @@ func (w keyedWork) indexInLine(n int) {
 		setOrDelete(v.holds, lineWork{line: line.num, until: ticket.Until, keyedWork: w}, n > 0)
 		t.in.holds += n
 	}
+	if ticket.Kept != "" && !ticket.Yields && w.queue != nil {
+		t.claims += n
+		setOrDelete(v.claiming, t, t.claims > 0)
+	}
 	for bucket, tokens := range ticket.Kept.All() {
 		of := keptIn{bucket, ticket.Yields}
 		putIn(&t.in.kept, of, t.in.kept[of]+int64(n)*tokens)
@@ -108,8 +112,10 @@ func (w keyedWork) step() int64 {
 func (v *valueLines) moveTurn(t *turn, tag int64, seq uint64) {
 	waited := t.waiting
 	v.setWaiting(t, false)
+	v.claiming.Delete(t)
 	t.tag, t.seq = tag, seq
 	v.store(t)
+	setOrDelete(v.claiming, t, t.claims > 0)
 	v.setWaiting(t, waited)
 }
 

@@ -4,12 +4,14 @@ import (
 	"slices"
 	"time"
 
+	"github.com/admitd/admit/admission/internal/collection"
 	"github.com/admitd/admit/admission/internal/limit"
 )
 
-// A value's tokens can come back many at once: in a sliding bucket, or by a refund. A source has only one ticket, so lower
-// lanes would take the rest before its worker has polled again. Keeping them all would waste them if that worker is slow.
-// So while a lane's tickets hold tokens, it also withholds the rest from lower lanes, and lets go of them at the bucket's rate.
+// A value's tokens can come back many at once: in a sliding bucket, or by a refund. A source has only one ticket, so later
+// work would take the rest before its worker has polled again. Keeping them all would waste them if that worker is slow.
+// So while a lane's tickets hold tokens, it also withholds the rest, and lets go of them at the bucket's rate. It withholds
+// them from lower lanes, and from its own tenants whose turns come after the next turn of a job that has such a ticket.
 
 // linePace is what a lane withholds: the tokens that a bucket's rate gives until a time. It is zero if there are none.
 type linePace struct {
@@ -22,7 +24,8 @@ type linePace struct {
 func (v *valueLines) startPace(t *turn, w keyedWork, now Instant) {
 	in := t.in
 	more := t.seat(w.flow(), w.source()).parked > 0 || (w.queue != nil && w.queue.counted > 1)
-	if !more || in.pace.until > now || !in.aboveOthers() {
+	rivals := in.aboveOthers() || (w.queue != nil && in.turns > 1)
+	if !more || !rivals || in.pace.until > now {
 		return
 	}
 	var pace linePace
@@ -59,33 +62,48 @@ func (l *valueLine) pacedUntil(b *limit.Bucket, rank int) (until Instant) {
 	return until
 }
 
-// withheld returns the tokens that work of a rank must leave at a time, besides those that tickets keep.
-func (l *valueLine) withheld(b *limit.Bucket, rank int, at Instant) int64 {
-	until := l.pacedUntil(b, rank)
+// pacedFor is pacedUntil for work in the line, which its own lane may hold back too.
+func (l *valueLine) pacedFor(w keyedWork, b *limit.Bucket) Instant {
+	f := w.flow()
+	v, in, until := &f.lane.pool.values, l.in(f.lane), l.pacedUntil(b, f.lane.rank)
+	if in.pace.bucket == b.Name() && v.behindClaim(v.turns[turnID{in, f.tenant}]) {
+		return max(until, in.pace.until)
+	}
+	return until
+}
+
+// behindClaim reports whether another tenant of the lane goes before t again, once a worker has claimed its job.
+func (v *valueLines) behindClaim(t *turn) bool {
+	first, ok := collection.AtOrAfter(v.claiming, t.in.front())
+	return ok && turnLess(first, t)
+}
+
+// withheld returns the tokens that a pace with this end withholds at a time, besides those that tickets keep.
+func withheld(b *limit.Bucket, until, at Instant) int64 {
 	if until <= at || b.Rate() == 0 {
 		return 0
 	}
 	return mulDiv(int64(until.Sub(at)), b.Rate(), int64(b.Numbers().Period), b.Capacity())
 }
 
-// pacedAt returns when work of a rank can take its charge beyond the kept and the withheld tokens, or when the pace ends.
-func (l *valueLine) pacedAt(b *limit.Bucket, rank int, kept int64, now Instant) Instant {
-	until := l.pacedUntil(b, rank)
+// pacedAt returns when work can take its charge beyond the kept and the withheld tokens, or when the pace ends.
+func pacedAt(b *limit.Bucket, until Instant, kept int64, now Instant) Instant {
 	if until <= now {
 		return now
 	}
 	ready := func(at Instant) bool {
-		return b.ReadyAt(b.Charge(), kept+l.withheld(b, rank, at)) <= at
+		return b.ReadyAt(b.Charge(), kept+withheld(b, until, at)) <= at
 	}
 	if ready(now) {
 		return now
 	}
-	for now+1 < until {
-		if middle := now + (until-now)/2; ready(middle) {
-			until = middle
+	at := until
+	for now+1 < at {
+		if middle := now + (at-now)/2; ready(middle) {
+			at = middle
 		} else {
 			now = middle
 		}
 	}
-	return until
+	return at
 }

@@ -62,12 +62,12 @@ func (l *valueLine) eachBucket(w keyedWork, now Instant, visit func(*limit.Bucke
 func (l *valueLine) tokensAt(w keyedWork, now Instant) Instant {
 	at, rank := now, w.flow().lane.rank
 	l.eachBucket(w, now, func(b *limit.Bucket) {
-		switch kept := l.kept(b, rank, false); {
+		switch kept, paced := l.kept(b, rank, false), l.pacedFor(w, b); {
 		case b.Shortage(0, 0) == limit.Blocked: // the work must leave the line, to be reported as blocked
 		case b.TooSmall(b.Charge(), kept):
 			at = logtime.Never
-		case !b.Gives(b.Charge(), kept+l.withheld(b, rank, now)):
-			at = max(at, b.ReadyAt(b.Charge(), kept), l.pacedAt(b, rank, kept, now), now+1)
+		case !b.Gives(b.Charge(), kept+withheld(b, paced, now)):
+			at = max(at, b.ReadyAt(b.Charge(), kept), pacedAt(b, paced, kept, now), now+1)
 		}
 	})
 	return at
@@ -79,7 +79,7 @@ func (v *valueLines) updateTimers(now Instant) {
 		at := v.firstHold(l).until
 		if t, w, ok := v.firstWork(l); ok {
 			ready := l.tokensAt(w, now)
-			if ready > now { // the lane has used its tokens up, so the next ones start a new pace
+			if ready > now && !v.behindClaim(t) { // the lane has used its tokens up, so the next ones start a new pace
 				v.setPace(t.in, linePace{})
 			}
 			at = min(at, ready)

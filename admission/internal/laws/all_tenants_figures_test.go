@@ -333,15 +333,60 @@ func TestTenantsShareAHostEvenlyInSharedCalls(t *testing.T) {
 	within(t, fmt.Sprint("grants of a in ", got), got["a"], 295, 310)
 }
 
-// A sliding bucket frees its tokens in bursts, which waiters take before a poll returns for a second job.
-func TestJobsGetATurnInEachBurstBesideWaiters(t *testing.T) {
-	c := newCrawl(t, due, 10, func(p *admission.PoolPolicy) { p.Buckets[0].Refill, p.Buckets[0].Sliding = 0, true })
-	c.submit(1000, fetch{tenant: "jobs", host: "x"})
-	c.mode = wait
-	c.submit(1000, fetch{tenant: "waiters", host: "x"})
-	got := c.count(time.Minute, byTenant)
-	within(t, fmt.Sprint("grants of the jobs in ", got), got["jobs"], 60, 310)
-	within(t, fmt.Sprint("all grants in ", got), got["jobs"]+got["waiters"], 590, 610)
+// inBursts makes the bucket slide, so that it frees its tokens all at once.
+func inBursts(p *admission.PoolPolicy) { p.Buckets[0].Refill, p.Buckets[0].Sliding = 0, true }
+
+// keepClaiming starts a worker that claims one job at a time, and stays away for a while after each.
+func (c *crawl) keepClaiming(tenant string, away time.Duration) {
+	c.park(admission.NextDue{MaxItems: 1, Tenant: tenant}, func(claims []admission.Claim) {
+		c.onClaims(claims)
+		c.after(away, func() { c.keepClaiming(tenant, away) })
+	})
+}
+
+// Tenants of the same lane get only the part of a burst that a heavier tenant's worker cannot use.
+func TestJobsGetTheirShareOfAHostsBurst(t *testing.T) {
+	for name, worker := range map[string]struct {
+		away         time.Duration // after each claim
+		heavy, total int           // at least, of 600
+	}{
+		"a prompt worker": {0, 475, 590},
+		"a nearby worker": {5 * time.Millisecond, 460, 580},
+		"a slow worker":   {500 * time.Millisecond, 110, 530},
+	} {
+		t.Run(name, func(t *testing.T) {
+			eachCrawlMode(t, func(t *testing.T, rival mode) {
+				c := newCrawl(t, wait, 10, inBursts, func(p *admission.PoolPolicy) {
+					p.Overrides = []admission.TenantPolicy{{ID: "heavy", Weight: 4}}
+				})
+				c.mode = rival
+				c.submit(1000, fetch{tenant: "light", host: "x"})
+				c.keepClaiming("light", 0)
+				c.mode = due
+				c.submit(1000, fetch{tenant: "heavy", host: "x"})
+				c.keepClaiming("heavy", worker.away)
+				c.runUntil(c.now + time.Second/2)
+				c.restore()
+				got := c.count(time.Minute, byTenant)
+				within(t, fmt.Sprint("heavy grants in ", got), got["heavy"], worker.heavy, 485)
+				within(t, fmt.Sprint("all grants in ", got), got["heavy"]+got["light"], worker.total, 610)
+			})
+		})
+	}
+}
+
+// No tokens are kept for a tenant at its cap, so the others take the rest of each burst.
+func TestACappedTenantGetsOneTurnInEachBurst(t *testing.T) {
+	eachCrawlMode(t, func(t *testing.T, m mode) {
+		c := newCrawl(t, m, 10, inBursts, func(p *admission.PoolPolicy) {
+			p.Overrides = []admission.TenantPolicy{{ID: "capped", MaxActive: 1}}
+		})
+		c.submit(1000, fetch{tenant: "free", host: "x"})
+		c.submit(1000, fetch{tenant: "capped", host: "x", work: tokenTime})
+		got := c.count(time.Minute, byTenant)
+		within(t, fmt.Sprint("capped grants in ", got), got["capped"], 59, 310)
+		within(t, fmt.Sprint("all grants in ", got), got["capped"]+got["free"], 590, 610)
+	})
 }
 
 // Lower lanes get only the part of a burst that the urgent lane's worker cannot use.
@@ -355,18 +400,11 @@ func TestUrgentJobsGoFirstInAHostsBurst(t *testing.T) {
 		"a slow worker":   {500 * time.Millisecond, 110, 530},
 	} {
 		t.Run(name, func(t *testing.T) {
-			c := newCrawl(t, wait, 10, func(p *admission.PoolPolicy) { p.Buckets[0].Refill, p.Buckets[0].Sliding = 0, true })
+			c := newCrawl(t, wait, 10, inBursts)
 			c.submit(1000, fetch{tenant: "bulk", host: "x"})
 			c.mode = due
 			c.submit(1000, fetch{tenant: "urgent", host: "x", category: "urgent"})
-			var poll func()
-			poll = func() {
-				c.park(admission.NextDue{MaxItems: 1}, func(claims []admission.Claim) {
-					c.onClaims(claims)
-					c.after(worker.away, poll)
-				})
-			}
-			poll()
+			c.keepClaiming("", worker.away)
 			got := c.count(time.Minute, byTenant)
 			within(t, fmt.Sprint("urgent grants in ", got), got["urgent"], worker.urgent, 610)
 			within(t, fmt.Sprint("all grants in ", got), got["urgent"]+got["bulk"], worker.total, 610)

@@ -158,9 +158,6 @@ func noStarvation(t *trial) error {
 	for _, s := range w.streams {
 		share := w.share(s, w.streams)
 		owed := share*w.supply(lane) - w.slack(s, share)
-		if b := w.bucket(); w.sharesValue() && b.Sliding && s.mode == due && w.anyStream(func(o *stream) bool { return o.mode == wait }) {
-			owed = min(owed, w.use(s)*float64(measured/b.Period-1)) // see TestJobsGetATurnInEachBurstBesideWaiters
-		}
 		if s.queued() && served[s.name] < owed {
 			return fmt.Errorf("%s got %.0f, and is owed at least %.0f for its share of %.2f", s.name, served[s.name], owed, share)
 		}

@@ -63,7 +63,8 @@ func drawStuckWorld(t *trial) (w *world, stuck *stream, others []*stream) {
 	}
 	o.add(w, stuck, others)
 	capped := false
-	if stuck.tenant == others[0].tenant && w.bucket() != nil && stuck.lock == "" {
+	bursts := w.sharesValue() && w.slides() // see TestACappedTenantGetsOneTurnInEachBurst
+	if stuck.tenant == others[0].tenant && w.bucket() != nil && stuck.lock == "" && !bursts {
 		// The tenant's other work is so short that one slot is enough for its share.
 		t.option("tenant cap", 2, func(*rand.Rand) {
 			w.override(stuck.tenant).MaxActive, others[0].work, capped = 1, 100*time.Millisecond, true
