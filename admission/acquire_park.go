@@ -33,7 +33,7 @@ func (wl *waitList) parkingWith(w *waiter, sums *ownSums, now Instant) (to parki
 		switch n, leave := b.Charge(), f.lane.leave(&b); {
 		case n == 0:
 		case b.AllTenants():
-			value = cmp.Or(value, f.valueParking(&need, &b, now))
+			value = cmp.Or(value, w.work().valueParking(&need, &b, now))
 		case parksOn(&b, leave, false) && b.AwaitsRefund(n, leave):
 			forRefund = f.lane.pool.parkingOn(&b, n, leave, w.seq)
 			forRefund.until = logtime.Never

@@ -188,7 +188,7 @@ func (q *queue) keyParking(sums *ownSums, now Instant) (to parking) {
 			wait(b.Key(), Cardinality, 0, now.Add(reserve.RecheckAfter))
 		case b.AllTenants():
 			if !b.TooSmall(cost, 0) {
-				value = cmp.Or(value, f.valueParking(&n, &b, now))
+				value = cmp.Or(value, q.work().valueParking(&n, &b, now))
 			}
 		default:
 			if aside := sums.tokens(f, &n, &b, cost, now); !b.Gives(cost, aside) {

@@ -74,6 +74,13 @@ func (w keyedWork) ticket() TicketRow {
 	return w.waiter.row.ticket
 }
 
+func (w keyedWork) waitsSince() Instant {
+	if w.queue != nil {
+		return w.queue.row.since
+	}
+	return w.waiter.waitsSince()
+}
+
 // forKey reports whether the work is parked until a refilling, sliding or concurrent KEY bucket has its tokens.
 func (p parking) forKey() bool {
 	why := p.reason()
@@ -98,7 +105,7 @@ func (s *scheduler) ticketLost(w *waiter) Reason {
 	n := w.need()
 	for b := range w.flow.buckets(s.t).Buckets(limit.KeyScope, &n.Usage) {
 		if b.AllTenants() && b.Charge() > 0 {
-			if to := w.flow.valueParking(&n, &b, s.t); to.parked() {
+			if to := w.work().valueParking(&n, &b, s.t); to.parked() {
 				return to.reason()
 			}
 		}
@@ -168,8 +175,8 @@ func (f *flow) keeperAhead(n *need, key keyID, order uint64, now Instant) (first
 	return first, false
 }
 
-// gains reports whether a keeper can expect to run at its next turn. It cannot without a worker, while it is paused, or
-// while a higher lane takes all of its value's tokens.
+// gains reports whether a keeper can expect to run at its next turn. It cannot without a worker, while it is paused, while
+// a higher lane takes all of its value's tokens, or while a long permit is in its way.
 func (w keyedWork) gains(now Instant) bool {
 	f, u := w.flow(), w.usage()
 	if w.queue != nil && !f.expectsWorker(nil, now) {
@@ -181,7 +188,15 @@ func (w keyedWork) gains(now Instant) bool {
 			return false
 		}
 	}
+	if (w.parking().onValue() || w.ticket().Kept != "") && now >= w.bound(now).spare {
+		return false
+	}
 	return f.accumulates(w.source(), &u, now)
+}
+
+// bound returns until when the work may keep anything while it lacks a concurrent POOL or TENANT bucket; see fair_aside_bound.go.
+func (w keyedWork) bound(now Instant) keepBound {
+	return boundFor(w.waitsSince(), w.flow().oldestInTheWay(new(w.usage()), limit.PoolScope|limit.TenantScope, nil, now))
 }
 
 // lockKeptByKeeper reports whether a keeper has room in n's lock ahead of n.

@@ -140,11 +140,12 @@ func valueTimerLess(a, b *valueLine) bool {
 func (p parking) onValue() bool { return p.Shared && p.Bucket == "" }
 
 // valueParking returns the parking for work that an all_tenants bucket refuses, or zero.
-func (f *flow) valueParking(n *need, b *limit.Bucket, now Instant) parking {
+func (w keyedWork) valueParking(n *need, b *limit.Bucket, now Instant) parking {
+	f := w.flow()
 	if b.Gives(b.Charge(), 0) && !f.behindOnValue(n, b, b.Charge(), now) {
 		return parking{}
 	}
-	if f.hasTicket(n, f.lane.pool.values.lineOf(b)) && f.lacksTokensUntil(&n.Usage, now, now.Add(fillTime(b))) {
+	if f.hasTicket(n, f.lane.pool.values.lineOf(b)) && w.lacksTokensUntil(now, now.Add(fillTime(b))) {
 		return parking{} // the line would save up tokens for it again and again, in vain
 	}
 	return parkingOnValue(b)
@@ -179,18 +180,19 @@ func (f *flow) hasTicket(n *need, l *valueLine) bool {
 	return seat != nil && seat.ticket != 0 && seat.ticket == n.keyOrder()
 }
 
-// lacksTokensUntil reports whether a POOL or TENANT bucket refuses the usage until after a time. Concurrent buckets have no
-// such time, and work that joins a shared call needs fewer buckets.
-func (f *flow) lacksTokensUntil(u *limit.Usage, now, until Instant) bool {
-	if f.lane.batch.Shared {
-		return false
+// lacksTokensUntil reports whether a POOL or TENANT bucket refuses the work until after a time. A concurrent bucket has no
+// such time, so it counts if a long permit is in the way. A job that joins a shared call needs fewer buckets.
+func (w keyedWork) lacksTokensUntil(now, until Instant) bool {
+	f, u := w.flow(), w.usage()
+	if w.queue != nil && f.lane.batch.Shared {
+		u.Role = limit.Rides
 	}
-	for b := range f.buckets(now).Buckets(limit.PoolScope|limit.TenantScope, u) {
+	for b := range f.buckets(now).Buckets(limit.PoolScope|limit.TenantScope, &u) {
 		if b.Charge() > 0 && !b.Concurrent() && b.ReadyAt(b.Charge(), 0) > until {
 			return true
 		}
 	}
-	return false
+	return now >= w.bound(now).all
 }
 
 // lineOf returns the line for the value of an all_tenants bucket, or nil.

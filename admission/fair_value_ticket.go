@@ -201,7 +201,7 @@ func (d *dispatch) issue(t *turn, w keyedWork) (holds bool) {
 		tokens[b.Name()], hold = b.Charge(), max(hold, fillTime(b))
 	})
 	switch why, _ := d.pool.reservation().ownHold(f, w.source(), nil, d.s.t); {
-	case why != ReasonNone || !f.accumulates(w.source(), new(w.usage()), d.s.t) || f.lacksTokensUntil(new(w.usage()), d.s.t, d.s.t.Add(hold)):
+	case why != ReasonNone || !f.accumulates(w.source(), new(w.usage()), d.s.t) || w.lacksTokensUntil(d.s.t, d.s.t.Add(hold)):
 		hold = 0
 	case w.queue == nil || f.expectsWorker(d.polls, d.s.t):
 	case ticket.Missed: // a long poll that is never logged may be waiting for it

@@ -167,3 +167,48 @@ func noStarvationAtValue(t *trial) error {
 	}
 	return nil
 }
+
+// Work that cannot use its turn on a value for a long time keeps neither the value's tokens nor its tenant's last slot.
+func TestStuckWorkKeepsNothingOnAValue(t *testing.T) {
+	for name, stop := range map[string]func(w *world, stuck, ann *stream){
+		"a long permit, and the tenant's last slot": func(w *world, stuck, ann *stream) {
+			stuck.tenant, stuck.costs["input"], w.override(ann.tenant).MaxActive = ann.tenant, 1, 2
+			fillCategory(w, stuck)
+			w.grace = 0 // a slot is not kept that long
+		},
+		"a long permit": func(w *world, stuck, _ *stream) { fillCategory(w, stuck) },
+		"a slow bucket, in a lane with shared calls": func(w *world, stuck, _ *stream) {
+			w.lane(high).Batch = admission.BatchPolicy{Size: 3, Shared: true}
+			b := ownCategoryBucket(stuck)
+			b.Capacity, b.Refill, b.Period = 1, 1, time.Hour
+			w.pool.Buckets = append(w.pool.Buckets, b)
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			eachCrawlMode(t, func(t *testing.T, m mode) {
+				w := emptyWorld(newTrial(1, nil))
+				w.pool.Buckets = []admission.BucketPolicy{{Name: scarce, Capacity: capacity, Refill: refill, Period: time.Second, Meter: "input"}}
+				w.shareValue()
+				ann := w.addStream("ann", high, []mode{wait}, []int64{1})
+				bob := w.addStream("bob", high, []mode{wait}, []int64{1})
+				stuck := w.addStream("stuck", high, []mode{m}, []int64{capacity})
+				stuck.from, stuck.cost, ann.work = 0, 1, 100*time.Millisecond
+				w.polls = []admission.NextDue{{MaxItems: 1, Batch: true}}
+				stop(w, stuck, ann)
+				got := w.play()
+				for _, s := range []*stream{ann, bob} {
+					within(t, fmt.Sprintf("tokens of %s in %v", s.name, got), int(got[s.name]), 390, 410)
+				}
+			})
+		})
+	}
+}
+
+// fillCategory gives the stream's category a concurrent POOL bucket, and fills it with a permit that never ends.
+func fillCategory(w *world, stuck *stream) {
+	b := ownCategoryBucket(stuck)
+	b.Capacity, b.PerPermit, b.Concurrent = 1, true, true
+	w.pool.Buckets = append(w.pool.Buckets, b)
+	w.callOnce(stuck, "keeps its permit", nil)
+	w.grace = youngPermit
+}

@@ -3,7 +3,6 @@ package laws
 import (
 	"fmt"
 	"math/rand/v2"
-	"strings"
 	"testing"
 	"time"
 
@@ -21,10 +20,6 @@ func noUselessWaiting(t *trial) error {
 	}
 	w, stuck, others := draw(t)
 	w.noteWorld()
-	if w.sharesValue() && strings.HasPrefix(t.kind, "concurrent bucket") && stuck.lane == others[0].lane {
-		// Nobody knows when a permit will end, so the stuck work's turns on the value cost what its grants would.
-		mayLose = 1 - w.share(others[0], w.streams)/w.share(others[0], others)
-	}
 
 	alone := w.without(stuck)
 	before, after := alone.play(), w.play()
@@ -45,7 +40,7 @@ func noUselessWaiting(t *trial) error {
 // other tenant's. It then had its turns in the warm-up.
 func (w *world) leadsInSlotTime(s *stream) bool {
 	r := w.start()
-	r.runUntil(warmUp + measured)
+	r.runUntil(warmUp + w.grace + measured)
 	weighted := func(s *stream) float64 { return r.slotTime[s.name] / float64(w.weight(s.tenant)) }
 	return w.pool.Fairness.Unit == admission.UnitTime && len(r.served) > 0 &&
 		!w.anyStream(func(o *stream) bool { return o.tenant != s.tenant && weighted(o) >= weighted(s) })

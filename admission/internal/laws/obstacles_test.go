@@ -153,7 +153,13 @@ func fullCap(w *world, stuck *stream, _ []*stream) {
 	}
 	w.pool.Buckets = append(w.pool.Buckets, b)
 	w.callOnce(stuck, "keeps its permit", nil)
+	if w.sharesValue() {
+		w.grace = youngPermit
+	}
 }
+
+// youngPermit is how long work keeps a value's tokens behind a permit as old as its wait: half of that wait, plus a minute.
+const youngPermit = 2 * time.Minute
 
 func busyLock(w *world, stuck *stream, _ []*stream) {
 	stuck.lock = "busy"

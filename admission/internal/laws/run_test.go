@@ -46,7 +46,7 @@ type run struct {
 // play runs a world to its end.
 func (w *world) play() service {
 	r := w.start()
-	r.runUntil(warmUp + measured)
+	r.runUntil(warmUp + w.grace + measured)
 	return r.served
 }
 
@@ -203,7 +203,7 @@ func (r *run) granted(s *stream, permit admission.Permit, requests float64) {
 // count returns the grant's entry in spans, if the scarce bucket slides.
 func (r *run) count(s *stream, amount float64) *spending {
 	r.grants++
-	if r.now >= warmUp {
+	if r.now >= warmUp+r.world.grace {
 		r.served[s.name] += amount
 	}
 	if !r.world.slides() {

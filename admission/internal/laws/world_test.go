@@ -77,6 +77,8 @@ type world struct {
 	steps      []step
 	// sharesSlots means that the scarce slots are those of one value of a concurrent all_tenants bucket.
 	sharesSlots bool
+	// grace lengthens the warm-up of play.
+	grace time.Duration
 }
 
 // timerPoll is a NextDue that does not wait, and is sent at a fixed interval.
