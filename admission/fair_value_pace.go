@@ -31,7 +31,7 @@ func (v *valueLines) startPace(t *turn, w keyedWork, now Instant) {
 	var pace linePace
 	var fewest int64
 	in.line.eachBucket(w, now, func(b *limit.Bucket) {
-		free := max(b.Available()-in.line.kept(b, 2*MaxLanes, false), 0)
+		free := in.line.free(b)
 		if room := free / b.Charge(); b.Rate() > 0 && (pace.bucket == "" || room < fewest) {
 			length := mulDiv(int64(b.Numbers().Period), free, b.Rate(), int64(fillTime(b)))
 			pace, fewest = linePace{b.Name(), now.Add(time.Duration(length))}, room

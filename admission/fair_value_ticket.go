@@ -1,6 +1,7 @@
 package admission
 
 import (
+	"math"
 	"slices"
 	"time"
 
@@ -196,10 +197,7 @@ func (d *dispatch) issue(t *turn, w keyedWork) (holds bool) {
 	if w.ticket().Key == "" { // it waits for its lock or another key now
 		return false
 	}
-	tokens, hold := map[string]int64{}, time.Duration(0)
-	line.eachBucket(w, d.s.t, func(b *limit.Bucket) {
-		tokens[b.Name()], hold = b.Charge(), max(hold, fillTime(b))
-	})
+	tokens, hold := line.holdFor(w, d.s.t)
 	switch why, _ := d.pool.reservation().ownHold(f, w.source(), nil, d.s.t); {
 	case why != ReasonNone || !f.accumulates(w.source(), new(w.usage()), d.s.t) || w.lacksTokensUntil(d.s.t, d.s.t.Add(hold)):
 		hold = 0
@@ -219,6 +217,25 @@ func (d *dispatch) issue(t *turn, w keyedWork) (holds bool) {
 		v.startPace(t, w, d.s.t)
 	}
 	return hold > 0
+}
+
+// holdFor returns the tokens that a ticket holds, and for how long. The bucket that has room for the fewest sets the time,
+// or a daily limit that is far from reached would keep the tokens of a faster bucket for a day.
+func (l *valueLine) holdFor(w keyedWork, now Instant) (tokens map[string]int64, hold time.Duration) {
+	tokens = map[string]int64{}
+	fewest := int64(math.MaxInt64)
+	l.eachBucket(w, now, func(b *limit.Bucket) {
+		tokens[b.Name()] = b.Charge()
+		if room := l.free(b) / b.Charge(); room < fewest || (room == fewest && fillTime(b) > hold) {
+			fewest, hold = room, fillTime(b)
+		}
+	})
+	return tokens, hold
+}
+
+// free returns the bucket's tokens that no ticket holds.
+func (l *valueLine) free(b *limit.Bucket) int64 {
+	return max(b.Available()-l.kept(b, 2*MaxLanes, false), 0)
 }
 
 // fillTime returns how long an empty bucket takes to fill. A concurrent bucket has no such time.

@@ -177,6 +177,10 @@ func TestStuckWorkKeepsNothingOnAValue(t *testing.T) {
 			w.grace = 0 // a slot is not kept that long
 		},
 		"a long permit": func(w *world, stuck, _ *stream) { fillCategory(w, stuck) },
+		"a long permit, and a daily limit with room": func(w *world, stuck, _ *stream) {
+			fillCategory(w, stuck)
+			w.addHostBucket(admission.BucketPolicy{Name: "daily", Capacity: manyTokens, Refill: manyTokens, Period: 24 * time.Hour})
+		},
 		"a slow bucket, in a lane with shared calls": func(w *world, stuck, _ *stream) {
 			w.lane(high).Batch = admission.BatchPolicy{Size: 3, Shared: true}
 			b := ownCategoryBucket(stuck)
