@@ -159,6 +159,7 @@ var ruleLevels = [ruleCount]FeatureLevel{
 	recordDelays:          Level10,
 	failuresKeepTurn:      Level10,
 	refundsKeepPace:       Level10,
+	creditRefundedTokens:  Level10,
 	idleAfterBoundary:     Level10,
 }
 

@@ -311,6 +311,8 @@ const (
 	// refundsKeepPace: each grant advances its flow's tag by at least half of the flow's average, whatever is refunded, and
 	// with UnitCost an arrival starts one typical actual cost above the virtual time.
 	refundsKeepPace
+	// creditRefundedTokens: fairness.protect and min_share count a refund only as far as the bucket gets its tokens back.
+	creditRefundedTokens
 	// idleAfterBoundary: a tenant that became idle while the end of its window was unknown is forgotten too.
 	idleAfterBoundary
 

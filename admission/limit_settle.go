@@ -149,11 +149,10 @@ func (s *State) settleBucket(p *permitRow, op *Release, b *limit.Bucket, actual 
 	if p.outlivedWindow(b) {
 		return
 	}
-	s.noteUse(p.flow, b, actual-b.Charge(), false)
+	used := actual - b.Charge()
 	if b.Shared() && s.tenantOnly(op) {
 		actual = min(actual, b.Charge())
 	}
-	p.flow.lane.countTokens(b, actual-b.Charge())
 	if actual > b.Charge() {
 		p.flow.tenant.markCharged()
 	}
@@ -161,7 +160,13 @@ func (s *State) settleBucket(p *permitRow, op *Release, b *limit.Bucket, actual 
 	if p.shareAsked > 0 || !s.featureLevel.has(boundedRefunds) { // a lease's tokens cannot have refilled
 		fence = limit.Untracked
 	}
-	b.Settle(actual, fence, p.granted)
+	counted := actual - b.Charge()
+	// Credit for tokens that the bucket does not get back would let work that is refunded again and again take all the refill.
+	if refunded := b.Settle(actual, fence, p.granted); counted < 0 && s.featureLevel.has(creditRefundedTokens) {
+		used, counted = -refunded, -refunded
+	}
+	s.noteUse(p.flow, b, used, false)
+	p.flow.lane.countTokens(b, counted)
 }
 
 // outlivedWindow reports whether the window that the permit was charged in has ended, so that its release says

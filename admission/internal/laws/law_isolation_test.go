@@ -17,6 +17,27 @@ func TestFailuresStayWithTheirTenant(t *testing.T) {
 	checkLaw(t, 4*len(failureKinds), failuresStayWithTheirTenant)
 }
 
+// The work that is in flight has more tokens than the bucket's capacity, so each refund is smaller than its grant.
+func TestWorkThatIsHandedBackEarnsNoRefill(t *testing.T) {
+	handBack := failure{refunds: func(*admission.BucketPolicy) bool { return true }, end: endAs(admission.OutcomeNotStarted)}
+	for name, quietLane := range map[string]string{"min_share": high, "protect": low} {
+		t.Run(name, func(t *testing.T) {
+			w := &neighbours{world: emptyWorld(newTrial(1, nil))}
+			w.pool.Buckets = []admission.BucketPolicy{{Name: scarce, Scope: admission.ScopePool, Capacity: capacity, Refill: refill, Period: time.Second}}
+			w.noisy = w.addStream("noisy", low, []mode{wait}, []int64{1})
+			w.quiet = w.addStream("quiet", quietLane, []mode{due}, []int64{1})
+			w.polls = []admission.NextDue{{MaxItems: 1}}
+			if w.pool.Fairness.Protect = name == "protect"; !w.pool.Fairness.Protect {
+				w.lane(low).MinShare = 30
+			}
+			const twoTokens = 2 * time.Second / refill
+			if got, err := w.longestWait(handBack); err != nil || got > twoTokens {
+				t.Errorf("the quiet tenant waited %v, want at most %v: %v", got, twoTokens, err)
+			}
+		})
+	}
+}
+
 // neighbourTime is the length of a run. It outlasts the steps that features add.
 const neighbourTime = 2 * time.Minute
 

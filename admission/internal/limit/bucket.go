@@ -88,8 +88,10 @@ const Untracked = 0
 // Settle corrects a grant's charge to its actual cost. fence is the permit's sequence number, and granted is its
 // grant time. An overspend can put the bucket in debt, up to state.debtLimit unless the bucket slides. A refund
 // leaves out the tokens that have come back since the grant. A concurrent bucket is not corrected.
-func (b *Bucket) Settle(actual, fence int64, granted logtime.Instant) {
+// Settle returns the tokens that it has refunded.
+func (b *Bucket) Settle(actual, fence int64, granted logtime.Instant) (refunded int64) {
 	b.open()
+	before := b.state.used + b.state.excess
 	switch {
 	case b.spec.concurrent:
 	case b.spec.sliding:
@@ -102,6 +104,7 @@ func (b *Bucket) Settle(actual, fence int64, granted logtime.Instant) {
 		b.refund(fence, b.charge-actual)
 	}
 	b.store()
+	return max(before-b.state.used-b.state.excess, 0)
 }
 
 // Shortage is why an amount cannot be taken from a bucket.
