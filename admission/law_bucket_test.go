@@ -33,6 +33,8 @@ type paid struct {
 	given
 	at     Instant
 	byCost map[string]bool
+	// reported is the actual cost of its latest release.
+	reported int64
 	// lent holds the buckets that a token lease has leased from.
 	lent map[string]*bucketHistory
 }
@@ -99,7 +101,7 @@ func (r *rates) see(h *history, e Entry, results []Result) {
 		if g.free {
 			continue
 		}
-		r.permits[g.Token] = paid{g, h.t, map[string]bool{}, map[string]*bucketHistory{}}
+		r.permits[g.Token] = paid{given: g, at: h.t, byCost: map[string]bool{}, lent: map[string]*bucketHistory{}}
 		for name, b := range r.charged(h, g) {
 			switch {
 			case b.spec.PerPermit && !g.shared:
@@ -237,11 +239,15 @@ func (r *rates) giveBack(h *history, op *Release, res *ReleaseResult) {
 		if unspent && (byCost || !g.shared) {
 			actual = 0
 		}
+		// A late cost has no refund layer, so it adds to a Take's refund since the grant, which belongs to no grant.
+		// That goes for a lowered overspend too.
+		credited := booked && res.SettledLate && slices.ContainsFunc(b.events[i:], func(e bucketEvent) bool { return e.tokens < 0 })
+		if credited {
+			charge = max(charge, g.reported)
+		}
 		if actual == Absent || actual >= charge || res.SettledLate && !(byCost && spec.OneShot) {
 			continue
 		}
-		// A late cost has no refund layer, so it adds to a Take's refund since the grant, which belongs to no grant.
-		credited := booked && res.SettledLate && slices.ContainsFunc(b.events[i:], func(e bucketEvent) bool { return e.tokens < 0 })
 		if booked && !credited {
 			b.events[i].tokens = min(b.events[i].tokens, actual)
 		} else {
@@ -250,6 +256,10 @@ func (r *rates) giveBack(h *history, op *Release, res *ReleaseResult) {
 		if !share {
 			b.spend(h.t, actual-charge)
 		}
+	}
+	if op.ActualCost != Absent {
+		g.reported = op.ActualCost
+		r.permits[op.Token] = g
 	}
 }
 
