@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/admitd/admit/admission/internal/occupancy"
 	"github.com/admitd/admit/internal/dev/seeds"
 )
 
@@ -29,7 +30,10 @@ func TestAccountCoversTheHeap(t *testing.T) {
 			all := h.memory.totals(tableCount)
 			heap, account := liveHeap()-base, all.kept()+all.history()-openCallBytes*int64(h.waiters.rows.Len())
 			t.Logf("round %d, %s: heap %d KiB, account %d%% of it; %s", round, floods[kind].name, heap>>10, 100*account/max(heap, 1), all.describe())
-			if heap > account+slack || account > 4*heap+slack {
+			// A spent grant has room for the refund layers of the category with the most buckets, whichever it used.
+			pool := h.pools.byName("p")
+			room := pool.spentGrants.Size(occupancy.Owner{All: true}).Rows * pool.buckets.GrantBytes()
+			if heap > account+slack || account-room > 4*heap+slack {
 				t.Errorf("round %d, after %s with %+v: the heap is %d KiB and the account %d KiB (%s)",
 					round, floods[kind].name, h.shape, heap>>10, account>>10, all.describe())
 			}
