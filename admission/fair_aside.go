@@ -61,6 +61,7 @@ func (s *State) examine(h *head, ahead *setAsides, sums *ownSums, now Instant) {
 		return
 	}
 	h.chooseSetAsides(needed, short, ahead, now)
+	h.noteReturnToLine(now)
 }
 
 // mayParkOnKey reports whether a waiter of tenant t has keys, or a lock that the tenant's jobs may want too.

@@ -5,6 +5,7 @@ import (
 
 	"github.com/admitd/admit/admission/internal/collection"
 	"github.com/admitd/admit/admission/internal/limit"
+	"github.com/admitd/admit/admission/internal/logtime"
 )
 
 // A KEY bucket with all_tenants has one row for each value, such as a host, whatever the tenant. If the work for a busy
@@ -181,18 +182,51 @@ func (f *flow) hasTicket(n *need, l *valueLine) bool {
 }
 
 // lacksTokensUntil reports whether a POOL or TENANT bucket refuses the work until after a time. A concurrent bucket has no
-// such time, so it counts if a long permit is in the way. A job that joins a shared call needs fewer buckets.
+// such time, so it counts if a long permit is in the way.
 func (w keyedWork) lacksTokensUntil(now, until Instant) bool {
+	return w.ratesReadyAt(now) > until || now >= w.bound(now).all
+}
+
+// ratesReadyAt returns when the POOL and TENANT buckets that are not concurrent have the work's tokens. A job that joins a
+// shared call needs fewer buckets.
+func (w keyedWork) ratesReadyAt(now Instant) (at Instant) {
 	f, u := w.flow(), w.usage()
 	if w.queue != nil && f.lane.batch.Shared {
 		u.Role = limit.Rides
 	}
 	for b := range f.buckets(now).Buckets(limit.PoolScope|limit.TenantScope, &u) {
-		if b.Charge() > 0 && !b.Concurrent() && b.ReadyAt(b.Charge(), 0) > until {
-			return true
+		if b.Charge() > 0 && !b.Concurrent() {
+			at = max(at, b.ReadyAt(b.Charge(), 0))
 		}
 	}
-	return now >= w.bound(now).all
+	return at
+}
+
+// noteReturnToLine records when a head with a ticket may have to wait in its value's line again, because its other
+// tokens are near; see valueParking. That ends its set-asides.
+func (h *head) noteReturnToLine(now Instant) {
+	f := h.Flow
+	if h.usage.Keys == "" || len(f.lane.pool.values.byValue) == 0 {
+		return
+	}
+	var w keyedWork
+	switch waiter := f.headWaiter(h.Source); {
+	case waiter != nil:
+		w = waiter.work()
+	case h.jobs() && !f.ring.empty():
+		w = f.firstQueue().work()
+	default:
+		return
+	}
+	if w.ticket().Key == "" {
+		return
+	}
+	ready := w.ratesReadyAt(now)
+	for b := range f.buckets(now).Buckets(limit.KeyScope, &h.usage) {
+		if at := ready.Add(-fillTime(&b)); b.AllTenants() && ready != logtime.Never && at > now {
+			h.keepsLessAt = min(h.keepsLessAt, at)
+		}
+	}
 }
 
 // lineOf returns the line for the value of an all_tenants bucket, or nil.

@@ -36,6 +36,13 @@ func TestQuotaLawsWithLongPermits(t *testing.T) {
 	n.Report(t)
 }
 
+// In this history a job with a ticket returns to its value's line with no log entry due, which frees what it has set aside.
+func TestAPollWakesWhenAJobReturnsToItsLine(t *testing.T) {
+	runQuotas(t, NewTally(), quotaKinds{concurrent: true, long: true}, 22318, []uint64{
+		2, 3, 4, 6, 8, 12, 15, 16, 18, 19, 21, 22, 26, 27, 28, 30, 32, 33, 35, 37, 39, 41, 42, 44, 45, 47, 49, 51, 53, 56, 58, 59, 60, 62, 64, 65, 66, 68, 69, 70, 71, 73, 76, 77,
+	})
+}
+
 func drawSteps(t *rapid.T) (steps []uint64) {
 	for i, taken := range rapid.SliceOfN(rapid.Bool(), 80, 80).Draw(t, "steps") {
 		if taken { // shrinks to fewer steps
