@@ -293,7 +293,9 @@ func (c *census) checkIdle(where string, t *tenant) {
 	}
 	full := t.row.account.FullAt(t.config.numbers)
 	kept := t.permits > 0 || t.jobs > 0 || t.waiting > 0 || t.reports > 0 || t.row.paused || t.pausedGroups > 0 || len(t.row.periods) > 0 || full == logtime.Never
-	c.equal(where+" will be forgotten", t.row.idleAt != 0, !kept)
+	// A window that has no known end yet keeps the check from before, which forgetIdle cancels.
+	stale := full == logtime.Never && t.row.account.FullLate(t.config.numbers, c.t) && !t.row.evictable
+	c.equal(where+" will be forgotten", t.row.idleAt != 0 && !stale, !kept)
 	if kept {
 		c.equal(where+" is evictable", t.row.evictable, false)
 		return

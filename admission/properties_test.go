@@ -211,8 +211,10 @@ func TestDecideAgreesWithApply(t *testing.T) {
 	})
 }
 
-// awaitsDispatch reports whether Decide leaves the pool's requests to the log, which alone updates yields.
-func (s *State) awaitsDispatch(p *pool) bool { return s.hasHeadBehind(p) || p.yieldStale(s.t, s.w) }
+// awaitsDispatch reports whether Decide leaves the pool's requests to the log, which alone updates yields and issues tickets.
+func (s *State) awaitsDispatch(p *pool) bool {
+	return s.hasHeadBehind(p) || p.yieldStale(s.t, s.w) || p.values.nextTimer() <= s.t
+}
 
 // hasHeadBehind reports whether the next dispatch will hold a head behind its tenant's earlier work, or park entries.
 func (s *State) hasHeadBehind(p *pool) (behind bool) {

@@ -117,7 +117,7 @@ func (n *naive) noteNewBuckets(old, now *naivePool) {
 	for _, b := range now.policy.Buckets {
 		now.grantsBefore[b.Name] = n.grants
 		if slices.ContainsFunc(old.policy.Buckets, func(was admission.BucketPolicy) bool {
-			return was.Name == b.Name && was.Scope == b.Scope && was.Key == b.Key && was.Concurrent == b.Concurrent
+			return was.Name == b.Name && was.Scope == b.Scope && was.Key == b.Key && was.Concurrent == b.Concurrent && was.AllTenants == b.AllTenants
 		}) {
 			now.grantsBefore[b.Name] = old.grantsBefore[b.Name]
 		}
