@@ -39,6 +39,13 @@ func TestAgree(t *testing.T) {
 			if g.Uses(history.Adaptive) && rapid.IntRange(0, 9).Draw(t, "spell") == 9 {
 				g.Spell(t, a.core, func(e admission.Entry) []admission.Result { return step(e, time.Hour) })
 			}
+			if g.Uses(history.Keys) && rapid.IntRange(0, 29).Draw(t, "throttled key") == 29 {
+				throttleAKey(func(op admission.Op) admission.Result {
+					e := g.Next(t, a.core, 1)
+					e.Ops = []admission.Op{op}
+					return step(e, 0)[0]
+				})
+			}
 			most := rapid.SampledFrom([]int{1, 2, 1, 3, 8}).Draw(t, "most ops") // only a single operation is foretold
 			unit := rapid.SampledFrom([]time.Duration{0, time.Millisecond, 100 * time.Millisecond, 1, time.Second, 10 * time.Second})
 			e := g.Next(t, a.core, most)
@@ -60,6 +67,17 @@ func backlogForANode() []admission.Op {
 		}
 	}
 	return []admission.Op{schedule, &admission.NextDue{Pool: "p", MaxItems: 10, Node: admission.Node{ID: "n1", Owned: 1, Total: 16}}}
+}
+
+// throttleAKey asks for a key again after a 429 has paused it, which the generator seldom does.
+func throttleAKey(log func(admission.Op) admission.Result) {
+	ask := admission.Acquire{Pool: "p", Tenant: "a", Cost: 1, Keys: admission.NewKeys(map[string]string{"user": "u"})}
+	if res := log(new(ask)).(*admission.AcquireResult); res.Err == nil && res.Decision.Granted() {
+		log(&admission.Release{
+			Token: res.Decision.Permit.Token, Outcome: admission.OutcomeThrottled, Bucket: "seven", RetryAfter: time.Minute, ActualCost: admission.Absent,
+		})
+		log(new(ask))
+	}
 }
 
 // firstPolicy often limits each key to one permit. Nearly all reasons go before those of keys, which are rare otherwise.
