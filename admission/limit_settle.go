@@ -166,7 +166,10 @@ func (s *State) settleBucket(p *permitRow, op *Release, b *limit.Bucket, actual 
 		used, counted = -refunded, -refunded
 	}
 	s.noteUse(p.flow, b, used, false)
-	p.flow.lane.countTokens(b, counted)
+	// A sliding bucket has no refill for the other lanes, so work that fails for free would keep all its tokens in use.
+	if failed := op.Outcome != 0 && op.Outcome != OutcomeDone && p.shareAsked == 0; counted > 0 || !failed {
+		p.flow.lane.countTokens(b, counted)
+	}
 }
 
 // outlivedWindow reports whether the window that the permit was charged in has ended, so that its release says

@@ -17,22 +17,39 @@ func TestFailuresStayWithTheirTenant(t *testing.T) {
 	checkLaw(t, 4*len(failureKinds), failuresStayWithTheirTenant)
 }
 
-// The work that is in flight has more tokens than the bucket's capacity, so each refund is smaller than its grant.
-func TestWorkThatIsHandedBackEarnsNoRefill(t *testing.T) {
+// The work that is in flight soon has all of the bucket's tokens, and gets each refund first unless it pays for its grants.
+func TestWorkThatIsHandedBackLeavesTokensForOthers(t *testing.T) {
 	handBack := failure{refunds: func(*admission.BucketPolicy) bool { return true }, end: endAs(admission.OutcomeNotStarted)}
-	for name, quietLane := range map[string]string{"min_share": high, "protect": low} {
+	free := failure{refunds: handBack.refunds, end: func(r *neighbourRun, op *admission.Release) {
+		op.ActualCost = 0
+		endAs(admission.OutcomeDone)(r, op)
+	}}
+	refilling := admission.BucketPolicy{Capacity: capacity, Refill: refill, Period: time.Second}
+	sliding := admission.BucketPolicy{Capacity: capacity, Sliding: true, Period: capacity / refill * time.Second}
+	const twoTokens = 2 * time.Second / refill
+	for name, test := range map[string]struct {
+		bucket    admission.BucketPolicy
+		fails     failure
+		quietLane string
+		most      time.Duration
+	}{
+		"min_share":               {refilling, handBack, high, twoTokens},
+		"min_share, done for 0":   {refilling, free, high, twoTokens},
+		"min_share, sliding": {sliding, handBack, high, 2 * time.Second},
+		"protect":                 {refilling, handBack, low, twoTokens},
+	} {
 		t.Run(name, func(t *testing.T) {
 			w := &neighbours{world: emptyWorld(newTrial(1, nil))}
-			w.pool.Buckets = []admission.BucketPolicy{{Name: scarce, Scope: admission.ScopePool, Capacity: capacity, Refill: refill, Period: time.Second}}
+			test.bucket.Name, test.bucket.Scope = scarce, admission.ScopePool
+			w.pool.Buckets = []admission.BucketPolicy{test.bucket}
 			w.noisy = w.addStream("noisy", low, []mode{wait}, []int64{1})
-			w.quiet = w.addStream("quiet", quietLane, []mode{due}, []int64{1})
+			w.quiet = w.addStream("quiet", test.quietLane, []mode{due}, []int64{1})
 			w.polls = []admission.NextDue{{MaxItems: 1}}
-			if w.pool.Fairness.Protect = name == "protect"; !w.pool.Fairness.Protect {
+			if w.pool.Fairness.Protect = test.quietLane == low; !w.pool.Fairness.Protect {
 				w.lane(low).MinShare = 30
 			}
-			const twoTokens = 2 * time.Second / refill
-			if got, err := w.longestWait(handBack); err != nil || got > twoTokens {
-				t.Errorf("the quiet tenant waited %v, want at most %v: %v", got, twoTokens, err)
+			if got, err := w.longestWait(test.fails); err != nil || got > test.most {
+				t.Errorf("the quiet tenant waited %v, want at most %v: %v", got, test.most, err)
 			}
 		})
 	}
