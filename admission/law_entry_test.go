@@ -296,6 +296,8 @@ func (l *lives) runNow(h *history, op *RunNow, r *RunNowResult) {
 		}
 		if x.rhythm.every > 0 && x.rhythm.left == 0 && x.first > h.w {
 			x.rhythm.left, x.rhythm.resume = 1, x.first
+		} else if x.rhythm.every > 0 && x.rhythm.resume == 0 && x.first > h.w { // the wall clock has stepped back
+			x.rhythm.advanced += x.first.Sub(h.w)
 		}
 		x.first, x.soonest, x.latest = min(x.first, h.w), min(x.soonest, h.w), min(x.latest, h.w)
 	}

@@ -146,6 +146,8 @@ type rhythm struct {
 	misses     int
 	// resume is the boundary that follows an extra occurrence.
 	resume Wall
+	// advanced is how far RunNow has moved the occurrences of a catch-up, which still ends on the grid.
+	advanced time.Duration
 }
 
 func (r *rhythm) recurs() bool { return r.every > 0 || r.cadence.Name != "" }
@@ -189,8 +191,8 @@ func (r *rhythm) next(first Wall, hit bool, at Wall) Wall {
 	if r.every > 0 {
 		first = first.Add(r.every)
 		if r.left = max(r.left-1, 0); r.left == 0 {
-			first = first.Add(time.Duration(r.lost) * r.every)
-			r.lost = 0
+			first = first.Add(time.Duration(r.lost)*r.every + r.advanced)
+			r.lost, r.advanced = 0, 0
 		}
 		return first
 	}
