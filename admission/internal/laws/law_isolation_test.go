@@ -33,10 +33,10 @@ func TestWorkThatIsHandedBackLeavesTokensForOthers(t *testing.T) {
 		quietLane string
 		most      time.Duration
 	}{
-		"min_share":               {refilling, handBack, high, twoTokens},
-		"min_share, done for 0":   {refilling, free, high, twoTokens},
-		"min_share, sliding": {sliding, handBack, high, 2 * time.Second},
-		"protect":                 {refilling, handBack, low, twoTokens},
+		"min_share":             {refilling, handBack, high, twoTokens},
+		"min_share, done for 0": {refilling, free, high, twoTokens},
+		"min_share, sliding":    {sliding, handBack, high, 2 * time.Second},
+		"protect":               {refilling, handBack, low, twoTokens},
 	} {
 		t.Run(name, func(t *testing.T) {
 			w := &neighbours{world: emptyWorld(newTrial(1, nil))}
