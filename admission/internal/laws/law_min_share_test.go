@@ -28,7 +28,7 @@ func owedLaneGetsItsShare(t *trial) error {
 	served := w.play()
 	t.note("served  %v", served)
 	owed := float64(lane.MinShare)/100*w.supply(high) - w.shareSlack()
-	if w.pool.Fairness.Protect && bulk.mode == due && w.bucket() != nil && !w.slides() {
+	if w.leavesSpareTokens(bulk) {
 		owed /= 3 // see TestProtectCanCostCheapJobsMuchOfTheirShare
 	}
 	if served[bulk.name] < owed {
@@ -72,6 +72,26 @@ func TestOwedLaneGetsItsShareBesideTakesAfterAnEdit(t *testing.T) {
 	if served := w.play(); served["bulk"] < w.supply(high)/2-w.shareSlack() {
 		t.Errorf("served %v, want half for bulk", served)
 	}
+}
+
+// leavesSpareTokens reports whether protect keeps tokens in the bucket that others can take between a stream's polls.
+func (w *world) leavesSpareTokens(s *stream) bool {
+	return w.pool.Fairness.Protect && s.mode == due && w.bucket() != nil && !w.slides()
+}
+
+// spareTokenLoss is how much of the tokens a lane can get beyond its min_share in that way.
+const spareTokenLoss = 0.05
+
+func TestProtectCanGiveALaneMoreThanItsShare(t *testing.T) {
+	w := emptyWorld(newTrial(1, nil))
+	w.pool.Buckets = []admission.BucketPolicy{{Name: scarce, Scope: admission.ScopePool, Capacity: capacity, Refill: refill, Period: time.Second}}
+	w.pool.Fairness.Protect, w.lane(low).MinShare = true, 10
+	w.addStream("urgent", high, []mode{due}, []int64{3}).from = 1827 * time.Millisecond
+	w.addStream("ann", low, []mode{due}, []int64{1}).from = 3921 * time.Millisecond
+	w.addStream("bob", low, []mode{wait}, []int64{1}).from = 1665 * time.Millisecond
+	w.polls = []admission.NextDue{{MaxItems: 1, Lanes: []string{high}}, {MaxItems: 1, Lanes: []string{low}}}
+	served := w.play()
+	within(t, fmt.Sprint("the low lane's percentage in ", served), int(100*(served["ann"]+served["bob"])/w.supply(high)), 10, 10+100*spareTokenLoss)
 }
 
 // protect leaves spare tokens, with which urgent work passes the lane between two of its polls. That ends the lane's credit.
