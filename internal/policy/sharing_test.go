@@ -57,6 +57,9 @@ func TestRefusedUsesOfAllTenantsAndMinShare(t *testing.T) {
 		"lanes: [{name: a}, {name: b, min_share: 90}, {name: c, min_share: 10}]":                    "lanes[2].min_share: expected shares that total at most 99",
 		calls + "lanes: [{name: a}, {name: b, min_share: 10, leave_tokens: {calls: 1}}]":            `lanes[1].min_share: expected no leave_tokens on this lane or a higher one, found it on lane "b"`,
 		calls + "lanes: [{name: a}, {name: b, leave_tokens: {calls: 1}}, {name: c, min_share: 10}]": `lanes[2].min_share: expected no leave_tokens on this lane or a higher one, found it on lane "b"`,
+
+		"fairness: {protect: true}, lanes: [{name: a}, {name: b, min_share: 10}]":         "",
+		calls + "fairness: {protect: true}, lanes: [{name: a}, {name: b, min_share: 10}]": `lanes[1].min_share: expected no fairness.protect with a POOL bucket that refills, found bucket "calls"`,
 	} {
 		got := ""
 		if _, _, err := policy.Load("p.yaml", poolFile(settings)); err != nil {

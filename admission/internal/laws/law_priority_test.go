@@ -46,9 +46,6 @@ func priority(t *trial) error {
 	share := 0.0
 	if order == "lanes" {
 		share = w.mostOfMinShare()
-		if share > 0 && w.leavesSpareTokens(urgent) {
-			share += spareTokenLoss * w.supply(high)
-		}
 	}
 	left := w.lossAtCycleLimit(urgent) + share
 	for _, s := range w.streams[1:] {

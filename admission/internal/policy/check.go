@@ -206,14 +206,15 @@ func (c *checker) lanes(at string, p *Pool) {
 			c.yield(at+".yield", i, l.Yield)
 		}
 		if l.MinShare != 0 {
-			c.minShare(at+".min_share", p.Lanes[:i], l)
+			c.minShare(at+".min_share", p, i)
 		}
 	}
 }
 
-// minShare checks the share of lane l, which is below the lanes in above.
-func (c *checker) minShare(at string, above []Lane, l *Lane) {
-	taken := int64(0)
+// minShare checks the share of the lane at a rank. It refuses reserves of tokens: while the lane is owed, higher lanes
+// would wait until its reserve has filled.
+func (c *checker) minShare(at string, p *Pool, rank int) {
+	above, l, taken := p.Lanes[:rank], &p.Lanes[rank], int64(0)
 	for i := range above {
 		if inRange(above[i].MinShare, 1, maxMinShare) {
 			taken += above[i].MinShare
@@ -223,6 +224,7 @@ func (c *checker) minShare(at string, above []Lane, l *Lane) {
 	if i := slices.IndexFunc(above, Lane.leavesTokens); i >= 0 {
 		reserving = &above[i]
 	}
+	protected := slices.IndexFunc(p.Buckets, func(b Bucket) bool { return p.Fairness.Protect && b.Scope == ScopePool && b.Refill > 0 })
 	switch {
 	case len(above) == 0:
 		c.add(at, "no min_share on the highest lane, which already goes first")
@@ -232,6 +234,8 @@ func (c *checker) minShare(at string, above []Lane, l *Lane) {
 		c.add(at, "shares that total at most %d, so that the highest lane gets some, found %d", maxMinShare, taken+l.MinShare)
 	case reserving.leavesTokens():
 		c.add(at, "no leave_tokens on this lane or a higher one, found it on lane %q; remove one of the two settings", reserving.Name)
+	case protected >= 0:
+		c.add(at, "no fairness.protect with a POOL bucket that refills, found bucket %q; remove min_share or protect", p.Buckets[protected].Name)
 	}
 }
 

@@ -1387,7 +1387,7 @@ type Lane struct {
 	Retry *Retry `protobuf:"bytes,8,opt,name=retry,proto3" json:"retry,omitempty"`
 	// The percentage of scarce slots, workers or POOL tokens that this lane gets while higher lanes are busy, 1 to
 	// 99. The lanes' shares must total less than 100. Not allowed on the highest lane, nor with `leave_tokens` on
-	// this lane or a higher one. Unset means strict priority.
+	// this lane or a higher one, nor with `fairness.protect` and a refilling POOL bucket. Unset means strict priority.
 	MinShare      *int64 `protobuf:"varint,9,opt,name=min_share,json=minShare,proto3,oneof" json:"min_share,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache

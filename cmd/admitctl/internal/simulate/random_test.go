@@ -64,7 +64,7 @@ func TestRandomPolicies(t *testing.T) {
 type generator struct {
 	*rand.Rand
 	lanes []string
-	// leavesTokens means that a lane has leave_tokens, which rules out a min_share from there on.
+	// leavesTokens means that the pool has protect or a lane has leave_tokens, which rules out a min_share from there on.
 	leavesTokens bool
 	// batched are the lanes with batches, whose due entries have no costs.
 	batched map[string]bool
@@ -98,7 +98,7 @@ func (g *generator) policy() string {
 	if unit == "TIME" {
 		slots = max(slots, 4)
 	}
-	g.shared = !protect && g.IntN(10) == 0
+	g.shared, g.leavesTokens = !protect && g.IntN(10) == 0, protect
 	var b strings.Builder
 	fmt.Fprintf(&b, "pools:\n- name: p\n  permit_ttl: 2s\n  retry: {max_attempts: 3, base: 100ms}\n  fairness: {unit: %s, protect: %t}\n",
 		unit, protect)
