@@ -23,7 +23,7 @@ func Expect(t *testing.T, l net.Listener, keepIdleSeconds, userTimeoutMillis int
 		t.Fatal(err)
 	}
 	defer accepted.Close()
-	fd := socketOf(t, accepted)
+	fd := socketOf(t, client)
 	if got, err := unix.GetsockoptInt(fd, unix.IPPROTO_TCP, unix.TCP_KEEPIDLE); got != keepIdleSeconds {
 		t.Errorf("TCP_KEEPIDLE is %d (%v), want %d", got, err, keepIdleSeconds)
 	}
@@ -32,7 +32,8 @@ func Expect(t *testing.T, l net.Listener, keepIdleSeconds, userTimeoutMillis int
 	}
 }
 
-func socketOf(t *testing.T, conn net.Conn) int {
+// socketOf returns the socket that has accepted the client.
+func socketOf(t *testing.T, client net.Conn) int {
 	t.Helper()
 	port := func(a unix.Sockaddr, _ error) int {
 		if in, ok := a.(*unix.SockaddrInet4); ok {
@@ -40,7 +41,7 @@ func socketOf(t *testing.T, conn net.Conn) int {
 		}
 		return 0
 	}
-	local, remote := conn.LocalAddr().(*net.TCPAddr), conn.RemoteAddr().(*net.TCPAddr)
+	local, remote := client.RemoteAddr().(*net.TCPAddr), client.LocalAddr().(*net.TCPAddr)
 	open, err := os.ReadDir("/proc/self/fd")
 	for _, e := range open {
 		if fd, _ := strconv.Atoi(e.Name()); port(unix.Getsockname(fd)) == local.Port && port(unix.Getpeername(fd)) == remote.Port {
