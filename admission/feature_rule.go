@@ -306,7 +306,8 @@ const (
 	// recordDelays: a job counts all the 429s of its run. Its finished record keeps them, its last failure code and its
 	// lane, and Unschedule reports how a finished job ended.
 	recordDelays
-	// failuresKeepTurn: with UnitCost, only work that is done, or held no slot, gets a refund of its fair-queue tag.
+	// failuresKeepTurn: with UnitCost, only work that is done, or held no slot, gets a refund of its fair-queue tag, and
+	// it still counts as a cost of 1.
 	failuresKeepTurn
 	// refundsKeepPace: each grant advances its flow's tag by at least half of the flow's average, whatever is refunded, and
 	// with UnitCost an arrival starts one typical actual cost above the virtual time.

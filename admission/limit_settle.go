@@ -50,7 +50,7 @@ func (s *State) settleCost(p *permitRow, op *Release) (ignored bool) {
 }
 
 // fairCost returns what a released permit counts as in the fair queue. Work that held a slot and is not done counts
-// at least its estimate. Otherwise a tenant whose work fails for free would take every slot.
+// at least its estimate, and other work at least 1. Otherwise a tenant whose work is free would take every turn.
 func (c *counters) fairCost(p *permitRow, op *Release) int64 {
 	cost := p.Cost
 	if op.ActualCost != Absent {
@@ -58,10 +58,13 @@ func (c *counters) fairCost(p *permitRow, op *Release) int64 {
 	} else if op.Outcome == OutcomeNotStarted && c.spentOnlyReported(p, op) {
 		cost = 0
 	}
-	if op.Outcome != OutcomeDone && !p.Slotless && c.featureLevel.has(failuresKeepTurn) {
+	switch {
+	case !c.featureLevel.has(failuresKeepTurn):
+		return cost
+	case op.Outcome != OutcomeDone && !p.Slotless:
 		return max(cost, p.Cost)
 	}
-	return cost
+	return max(cost, min(p.Cost, 1))
 }
 
 // actualIn returns a permit's actual cost in a COST bucket: what the release reports, or 0 if its outcome or Unbilled
@@ -166,10 +169,8 @@ func (s *State) settleBucket(p *permitRow, op *Release, b *limit.Bucket, actual 
 		used, counted = -refunded, -refunded
 	}
 	s.noteUse(p.flow, b, used, false)
-	// A sliding bucket has no refill for the other lanes, so work that fails for free would keep all its tokens in use.
-	if failed := op.Outcome != 0 && op.Outcome != OutcomeDone && p.shareAsked == 0; counted > 0 || !failed {
-		p.flow.lane.countTokens(b, counted)
-	}
+	// A sliding bucket has no refill for the other lanes, so an owed lane's free work would keep all its tokens in use.
+	p.flow.lane.countTokens(b, max(counted, b.LeastUse(p.granted)-b.Charge()))
 }
 
 // outlivedWindow reports whether the window that the permit was charged in has ended, so that its release says

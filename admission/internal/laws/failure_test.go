@@ -27,13 +27,16 @@ type failure struct {
 	pausesPool, pausesTenant, holdsSlots bool
 }
 
+var (
+	handBack = failure{name: "work that is handed back", refunds: func(*admission.BucketPolicy) bool { return true }, end: endAs(admission.OutcomeNotStarted)}
+	free     = failure{name: "successes at no cost", refunds: countsCost, end: endFree(admission.OutcomeDone)}
+)
+
 var failureKinds = []failure{
 	{name: "errors", end: endAs(admission.OutcomeFailed)},
-	{name: "errors at no cost", refunds: countsCost, end: func(r *neighbourRun, op *admission.Release) {
-		op.ActualCost = 0
-		endAs(admission.OutcomeFailed)(r, op)
-	}},
-	{name: "work that is handed back", refunds: func(*admission.BucketPolicy) bool { return true }, end: endAs(admission.OutcomeNotStarted)},
+	{name: "errors at no cost", refunds: countsCost, end: endFree(admission.OutcomeFailed)},
+	handBack,
+	free,
 	{name: "dead letters", end: endAs(admission.OutcomeDead)},
 	{name: "429s without a name", end: throttledBy(""), pausesPool: true},
 	{name: "429s of a POOL bucket", bucket: ampleBucket(admission.ScopePool, ""), end: throttledBy(named), pausesPool: true},
@@ -70,6 +73,13 @@ func endAs(outcome admission.Outcome) func(*neighbourRun, *admission.Release) {
 	return func(r *neighbourRun, op *admission.Release) {
 		op.Outcome = outcome
 		r.must(r.log(op).(*admission.ReleaseResult).Err)
+	}
+}
+
+func endFree(outcome admission.Outcome) func(*neighbourRun, *admission.Release) {
+	return func(r *neighbourRun, op *admission.Release) {
+		op.ActualCost = 0
+		endAs(outcome)(r, op)
 	}
 }
 

@@ -19,13 +19,9 @@ func TestFailuresStayWithTheirTenant(t *testing.T) {
 
 // The work that is in flight soon has all of the bucket's tokens, and gets each refund first unless it pays for its grants.
 func TestWorkThatIsHandedBackLeavesTokensForOthers(t *testing.T) {
-	handBack := failure{refunds: func(*admission.BucketPolicy) bool { return true }, end: endAs(admission.OutcomeNotStarted)}
-	free := failure{refunds: handBack.refunds, end: func(r *neighbourRun, op *admission.Release) {
-		op.ActualCost = 0
-		endAs(admission.OutcomeDone)(r, op)
-	}}
 	refilling := admission.BucketPolicy{Capacity: capacity, Refill: refill, Period: time.Second}
 	sliding := admission.BucketPolicy{Capacity: capacity, Sliding: true, Period: capacity / refill * time.Second}
+	minute := admission.BucketPolicy{Capacity: 60 * refill, Calendar: admission.Calendar{Window: admission.WindowMinute}}
 	const twoTokens = 2 * time.Second / refill
 	for name, test := range map[string]struct {
 		bucket    admission.BucketPolicy
@@ -33,10 +29,12 @@ func TestWorkThatIsHandedBackLeavesTokensForOthers(t *testing.T) {
 		quietLane string
 		most      time.Duration
 	}{
-		"min_share":             {refilling, handBack, high, twoTokens},
-		"min_share, done for 0": {refilling, free, high, twoTokens},
-		"min_share, sliding":    {sliding, handBack, high, 2 * time.Second},
-		"protect":               {refilling, handBack, low, twoTokens},
+		"min_share":                      {refilling, handBack, high, twoTokens},
+		"min_share, done for 0":          {refilling, free, high, twoTokens},
+		"min_share, sliding":             {sliding, handBack, high, 2 * time.Second},
+		"min_share, sliding, done for 0": {sliding, free, high, 2 * time.Second},
+		"min_share, MINUTE, done for 0":  {minute, free, high, 2 * time.Second},
+		"protect":                        {refilling, handBack, low, twoTokens},
 	} {
 		t.Run(name, func(t *testing.T) {
 			w := &neighbours{world: emptyWorld(newTrial(1, nil))}
@@ -108,12 +106,15 @@ func drawNeighbours(t *trial, fails failure) *neighbours {
 	return w
 }
 
-// longestAllowed returns how long the quiet tenant may wait beside the failing one. Besides one turn, it allows for two
+// longestAllowed returns how long the quiet tenant may wait beside the failing one. Besides one turn, it allows for
 // things that an endless backlog spares the quiet tenant, and that any neighbour's break brings back.
 func (w *neighbours) longestAllowed(fails failure, healthy time.Duration) time.Duration {
 	most := healthy + w.oneTurn()
 	if fails.pausesTenant && w.pool.Fairness.Protect && w.bucket() != nil && !w.slides() {
 		most += capacity / 2 / refill * time.Second // after its pause, the neighbour takes the half that protect has kept for it
+	}
+	if (fails.pausesTenant || fails.pausesPool) && w.slides() {
+		most = max(most, w.bucket().Period) // the bucket fills during the pause, and the neighbour then empties it in one burst
 	}
 	if batch := w.lane(w.quiet.lane).Batch; batch.Shared && w.quiet.mode == due {
 		most = max(most, batch.Linger) // nobody else fills its call

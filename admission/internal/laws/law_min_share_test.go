@@ -13,7 +13,8 @@ import (
 func TestOwedLaneGetsItsShare(t *testing.T) { checkLaw(t, 25, owedLaneGetsItsShare) }
 
 func owedLaneGetsItsShare(t *trial) error {
-	t.without = append(slices.Clip(t.without), scarceValue, slotsOfValue, "protect") // on a shared value, priority is strict
+	// On a shared value, priority is strict. A policy with protect and a refilling POOL bucket may have no min_share.
+	t.without = append(slices.Clip(t.without), scarceValue, slotsOfValue, "protect")
 	w := drawWorld(t)
 	bulk := w.addStream("bulk", low, queuedModes, allSizes)
 	w.addCrowd(high, w.allModes(), allSizes)

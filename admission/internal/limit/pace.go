@@ -65,6 +65,15 @@ func (s *spec) timeFor(n int64) time.Duration {
 // tokensIn is the inverse of timeFor.
 func (s *spec) tokensIn(d time.Duration) int64 { return scale(s.capacity, int64(d), int64(s.span())) }
 
+// LeastUse returns the supply that a grant has used just by holding its charge until now. In a paceable bucket, that is
+// the charge times the part of a period that has passed, and at least 1. Other buckets lose no supply that way.
+func (b *Bucket) LeastUse(granted logtime.Instant) int64 {
+	if !b.spec.paceable() {
+		return 0
+	}
+	return b.charge - scale(b.charge, int64(b.spec.span()-max(b.now.Sub(granted), 1)), int64(b.spec.span()))
+}
+
 // scale returns whole · part/of, between 0 and whole.
 func scale(whole, part, of int64) int64 {
 	if part >= of {
