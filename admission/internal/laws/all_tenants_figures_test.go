@@ -415,23 +415,30 @@ func TestUrgentJobsGoFirstInAHostsBurst(t *testing.T) {
 // Work that waits for a value keeps no POOL tokens, and behind a long permit it keeps none of the value's either.
 func TestUrgentWorkOnABusyHostMissesReleasesOfLongPermits(t *testing.T) {
 	mark.Slow(t, "plays an hour of a busy host")
-	for length, leastPercent := range map[time.Duration]int{5 * time.Second: 100, 5 * time.Minute: 20} {
+	for _, test := range []struct {
+		length       time.Duration
+		leave        int64
+		leastPercent int
+	}{{5 * time.Second, 0, 100}, {5 * time.Minute, 0, 20}, {5 * time.Minute, 1, 100}} {
 		c := newCrawl(t, wait, 1, func(p *admission.PoolPolicy) {
 			p.Categories["render"] = "bulk"
 			p.Buckets = append(p.Buckets, admission.BucketPolicy{
-				Name: "browser", Scope: admission.ScopePool, Capacity: 1, Concurrent: true, PerPermit: true,
+				Name: "browser", Scope: admission.ScopePool, Capacity: 1 + test.leave, Concurrent: true, PerPermit: true,
 				Categories: admission.NewNames([]string{"render", "urgent"}),
 			})
+			if test.leave > 0 {
+				p.Lanes[1].LeaveTokens = map[string]int64{"browser": test.leave}
+			}
 		})
 		c.submit(5, fetch{tenant: "crawler", host: "x", again: true})
 		jitter := rand.New(rand.NewPCG(1, 1))
 		for i := range 20 {
-			work := length + time.Duration(jitter.IntN(1000))*time.Millisecond
+			work := test.length + time.Duration(jitter.IntN(1000))*time.Millisecond
 			c.submit(1, fetch{tenant: "bulk", host: fmt.Sprint("idle", i), category: "render", work: work, again: true})
 		}
 		c.runUntil(c.now + time.Second)
-		c.submit(1, fetch{tenant: "urgent", host: "x", category: "urgent", work: length + 333*time.Millisecond, again: true})
-		got := c.count(10*length, byTenant)
-		within(t, fmt.Sprintf("permits of %v: urgent work's percentage in %v", length, got), 100*got["urgent"]/(got["urgent"]+got["bulk"]), leastPercent, 100)
+		c.submit(1, fetch{tenant: "urgent", host: "x", category: "urgent", work: test.length + 333*time.Millisecond, again: true})
+		got := c.count(10*test.length, byTenant)
+		within(t, fmt.Sprintf("%+v: urgent work's percentage in %v", test, got), 100*got["urgent"]/(got["urgent"]+got["bulk"]), test.leastPercent, 100)
 	}
 }
