@@ -56,7 +56,7 @@ func runBrowser(t *testing.T, python, script string, args []string, steps map[st
 	ctx, cancel := context.WithTimeout(t.Context(), 15*time.Minute)
 	defer cancel()
 	look := exec.CommandContext(ctx, python, append([]string{"-B", filepath.Join(harness.Root(t), "e2e", "python", script)}, args...)...)
-	look.Stderr = os.Stderr
+	look.Stderr = t.Output()
 	in, err := look.StdinPipe()
 	if err != nil {
 		t.Fatal(err)

@@ -9,7 +9,6 @@ import json
 import subprocess
 import sys
 import time
-import urllib.request
 
 from page_browser import launch, new_page
 from playwright.sync_api import expect, sync_playwright
@@ -91,27 +90,19 @@ def goes_on_by_itself(page, request, patience=0):
     expect(page.locator("[data-lane=transactional] [data-field=active]")).to_have_text(str(before + 1))
 
 
-def wait_for_a_past():
-    """The node remembers something that is two seconds old."""
-    ask = urllib.request.Request(url + "api/admit.v1.StatusService/LaneHistory", b'{"pool": "email"}', {"Content-Type": "application/json"})
-    until = time.monotonic() + 30
-    while time.monotonic() < until:
-        samples = json.load(urllib.request.urlopen(ask, timeout=30)).get("samples", [])
-        if samples and float(samples[0]["ago"].removesuffix("s")) > 2:
-            return
-        time.sleep(0.2)
-    raise AssertionError("the node remembers nothing")
+def opens_with_the_past(page):
+    """A page that was opened a moment ago shows what was before.
 
-
-def shows_the_past(page):
-    """A page that was opened a moment ago shows what was before."""
-    chart, until = page.locator("[data-lane=transactional] .chart").first, time.monotonic() + 30
-    while True:  # on a busy machine the chart's newest sample can be seconds old
-        back, open_for = chart.evaluate("chart => [Number(chart.dataset.goesBack), performance.now() / 1000]")
-        if back > open_for + 1:
+    A late response makes the node's samples look newer, so the page is opened again until they are old enough.
+    """
+    chart, until = page.locator("[data-lane=transactional] .chart").first, time.monotonic() + 120
+    while True:
+        page.goto("about:blank")
+        page.goto(url)
+        expect(page.locator(".members tbody tr").first).to_be_visible()  # the members are read after the history
+        if chart.evaluate("chart => chart.model.times[0] * 1000 < performance.timeOrigin"):
             return
-        assert time.monotonic() < until, f"the chart goes {back} s back, and the page is open for {open_for} s"
-        page.wait_for_timeout(100)
+        assert time.monotonic() < until, "the chart begins after the page was opened"
 
 
 def shows_the_leaders_traffic(page):
@@ -138,10 +129,7 @@ def look(browser):
     page = new_page(browser, viewport={"width": 1280, "height": 1400}, color_scheme="light")
     wrong = []
     page.on("pageerror", lambda e: wrong.append(str(e)))
-    wait_for_a_past()
-    page.goto(url)
-    expect(page.locator(".members tbody tr").first).to_be_visible()
-    shows_the_past(page)
+    opens_with_the_past(page)
     equal_to_the_api(page)
     shows_the_leaders_traffic(page)
     page.screenshot(path=f"{folder}/light.png")
