@@ -16,7 +16,8 @@ func TestWorkThatFailsForFreeUsesItsTurn(t *testing.T) {
 		"not started":         {Level10, []func(*Release){with(OutcomeNotStarted)}, 9, 11},
 		"failed":              {Level10, []func(*Release){with(OutcomeFailed), free}, 9, 11},
 		"throttled":           {Level10, []func(*Release){with(OutcomeThrottled), free}, 9, 11},
-		"done":                {Level10, []func(*Release){free}, 0, 2},
+		"done":                {Level10, []func(*Release){free}, 9, 11},
+		"done at level 9":     {Level9, []func(*Release){free}, 0, 2},
 		"replayed at level 9": {Level9, []func(*Release){with(OutcomeNotStarted)}, 0, 2},
 	} {
 		t.Run(name, func(t *testing.T) {

@@ -171,12 +171,12 @@ func (l *ledger) meanHeld(i int) float64 {
 	return l.buckets[i].heldUntil(l.run.now) / time.Duration(l.run.now).Seconds()
 }
 
-// amount returns the size of a job of that duration in the pool's fairness unit: 1, its cost or its
+// amount returns the size of a job of that duration in the pool's fairness unit: 1, its cost (at least 1) or its
 // slot-seconds.
 func (l *ledger) amount(s *Stream, work time.Duration) float64 {
 	switch l.policy.Fairness.Unit {
 	case admission.UnitCost:
-		return float64(s.usage("").settledCost())
+		return float64(max(s.usage("").settledCost(), 1))
 	case admission.UnitTime:
 		return work.Seconds()
 	}
