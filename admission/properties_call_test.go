@@ -16,10 +16,13 @@ func TestSharedCallsInAnyHistory(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		g, s := history.NewWith(t, history.All&^(history.EarlierLevels|history.ManyBuckets), history.SharedCalls|history.Kinds), admission.New()
 		var twin *admission.State
+		rewound := false
 		apply := func(e admission.Entry) {
+			at, wall := s.Now()
+			rewound = rewound || e.W.Sub(wall) < max(e.T.Sub(at), 0)
 			g.Observe(s, e, s.Apply(e))
 			admission.Check(t, s)
-			checkViewTimes(t, s)
+			checkViewTimes(t, s, rewound)
 			if twin == nil {
 				return
 			}
@@ -38,8 +41,9 @@ func TestSharedCallsInAnyHistory(t *testing.T) {
 	})
 }
 
-// checkViewTimes checks that each retry time in a View is the one that Shedding reports.
-func checkViewTimes(t *rapid.T, s *admission.State) {
+// checkViewTimes checks that each retry time in a View is the one that Shedding reports. rewound means that the wall
+// clock has stepped back, so that a window's time may be early; see View.All.
+func checkViewTimes(t *rapid.T, s *admission.State, rewound bool) {
 	at, wall := s.Now()
 	for _, pool := range history.Pools {
 		view, err := s.View(at, wall, pool)
@@ -51,7 +55,13 @@ func checkViewTimes(t *rapid.T, s *admission.State) {
 				continue
 			}
 			held := s.Shedding(at, wall, admission.SheddingQuery{Pool: pool, Tenant: row.Tenant, Unclaimed: true}).Held
-			if !slices.Contains(held, row) {
+			agrees := func(h admission.HeldTenant) bool {
+				if rewound && row.Reason == admission.TenantRate {
+					h.RetryAfter = min(h.RetryAfter, row.RetryAfter)
+				}
+				return h == row
+			}
+			if !slices.ContainsFunc(held, agrees) {
 				t.Fatalf("a View has the row %+v, but Shedding has %+v", row, held)
 			}
 		}

@@ -119,7 +119,7 @@ func (tr *track) oneItemAt(now Instant) Instant {
 
 // All returns the held rows that match the filter, ordered by when their tenant was registered and then by
 // lane name. RetryAfter is the same as in State.Shedding, or Absent: for example for a row with waiters, or one that may be
-// behind a set-aside.
+// behind a set-aside. After the wall clock steps back, the time for a TENANT window is early, until it has passed.
 func (v *View) All(f HeldFilter) iter.Seq[HeldTenant] {
 	return func(yield func(HeldTenant) bool) {
 		for rows := range v.byTenant(f.Tenant) {
