@@ -120,7 +120,7 @@ func TestNoLoginCodeExpiresWhileHalfOfAllCallsAreRefused(t *testing.T) {
 	}
 	want(t, "expired with account_throttling", expired(true, 1), 0)
 	want(t, "some expire without it", expired(false, 1) > 0, true)
-	want(t, "expired beyond what the pauses let through", expired(true, 4), 1054)
+	want(t, "expired beyond what the pauses let through", expired(true, 4), 208)
 }
 
 // This is the price of account_throttling. docs/profiles/README.md has these figures.

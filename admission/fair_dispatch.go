@@ -164,7 +164,7 @@ func (d *dispatch) serve(l *lane, place int, k classKind) bool {
 }
 
 // serveHead grants a head or takes it out of its fair queue, and reports true because the state has changed. If the
-// head must keep waiting, serveHead records its set-asides, starts pacing the buckets that it lacks (see
+// head must keep waiting, serveHead records its set-asides, starts pacing those of them that it lacks (see
 // Bucket.Pace), and reports false.
 func (d *dispatch) serveHead(h *head) bool {
 	f := h.Flow
@@ -217,7 +217,11 @@ func (d *dispatch) serveHead(h *head) bool {
 			q.passed[f.lane.rank] = q.passed[f.lane.rank] || q.takes(f)
 		}
 	}
-	d.pool.buckets.Pace(h.lacks, d.s.t)
+	paced := h.lacks
+	if d.s.featureLevel.has(paceWhenReserved) {
+		paced = paced.And(h.keeps.Or(h.keepsBelow))
+	}
+	d.pool.buckets.Pace(paced, d.s.t)
 	d.s.fair.passed.add(h, d.s.t)
 	return false
 }

@@ -160,6 +160,7 @@ var ruleLevels = [ruleCount]FeatureLevel{
 	failuresKeepTurn:      Level10,
 	refundsKeepPace:       Level10,
 	creditRefundedTokens:  Level10,
+	paceWhenReserved:      Level10,
 	idleAfterBoundary:     Level10,
 }
 

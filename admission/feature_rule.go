@@ -314,6 +314,8 @@ const (
 	refundsKeepPace
 	// creditRefundedTokens: fairness.protect and min_share count a refund only as far as the bucket gets its tokens back.
 	creditRefundedTokens
+	// paceWhenReserved: work paces only the buckets in which it may set its cost aside, so none while another limit stops it.
+	paceWhenReserved
 	// idleAfterBoundary: a tenant that became idle while the end of its window was unknown is forgotten too.
 	idleAfterBoundary
 

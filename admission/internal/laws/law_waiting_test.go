@@ -93,6 +93,27 @@ func drawUnpolledWorld(t *trial) (w *world, unpolled *stream, others []*stream) 
 	return w, unpolled, others
 }
 
+// Pacing costs large requests that do not wait an eighth of their grants, so work that cannot run must not start it.
+func TestStuckWorkDoesNotPaceABucket(t *testing.T) {
+	for name, kind := range map[string]func(*world, *admission.BucketPolicy){"window": window, "slow": slow, "sliding": sliding} {
+		t.Run(name, func(t *testing.T) {
+			w := emptyWorld(newTrial(1, nil))
+			stuck := w.addStream("stuck", high, []mode{due}, []int64{8})
+			obstacle := ownCategoryBucket(stuck)
+			stuck.from, obstacle.Capacity, obstacle.PerPermit = 0, 1, true
+			kind(w, &obstacle)
+			w.pool.Buckets = []admission.BucketPolicy{
+				{Name: scarce, Scope: admission.ScopePool, Capacity: capacity, Sliding: true, Period: capacity / refill * time.Second}, obstacle,
+			}
+			caller := w.addStream("caller", high, []mode{try}, []int64{8})
+			w.polls = []admission.NextDue{{MaxItems: 4}}
+			if alone, got := w.without(stuck).play()[caller.name], w.play()[caller.name]; got < alone-8 {
+				t.Errorf("the caller got %.0f tokens, and %.0f without the stuck work", got, alone)
+			}
+		})
+	}
+}
+
 // Envoy's requests do not yield to entries that wait for a metered bucket's debt, which they never take from.
 func TestTakesDoNotYieldToDebt(t *testing.T) {
 	w := emptyWorld(newTrial(1, nil))
