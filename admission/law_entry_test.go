@@ -294,6 +294,10 @@ func (l *lives) runNow(h *history, op *RunNow, r *RunNowResult) {
 		if r.Err != nil || !selected || x.state != jobQueued {
 			continue
 		}
+		// After the wall clock steps back, a retry can be due before its first due time. Only the state knows its backoff.
+		if e := h.due.job(h.pools.byName(key.pool).tenant(key.tenant), key.key); x.soonest <= h.w && x.first > h.w && e != nil && e.first == x.first {
+			continue
+		}
 		if x.rhythm.every > 0 && x.rhythm.left == 0 && x.first > h.w {
 			x.rhythm.left, x.rhythm.resume = 1, x.first
 		} else if x.rhythm.every > 0 && x.rhythm.resume == 0 && x.first > h.w { // the wall clock has stepped back

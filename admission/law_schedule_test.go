@@ -223,6 +223,8 @@ type grid struct {
 	// delivered again.
 	last       Wall
 	came, over bool
+	// catchUp means that more boundaries were overdue when last was delivered.
+	catchUp bool
 	// rerun means that the entry was scheduled during a claim. The law lives checks what follows.
 	rerun bool
 }
@@ -285,7 +287,10 @@ func (l *grids) claim(h *history, pool string, c Claim) {
 		return
 	}
 	early := c.DueAt < g.anchor || g.came && c.DueAt < g.last.Add(g.every)
-	if slices.Contains(l.ranNow, c.DueAt) && (early || c.DueAt.Sub(g.anchor)%g.every != 0) {
+	moved := func(ranAt Wall) bool { // see rhythm.advanced for a catch-up
+		return c.DueAt == ranAt || g.catchUp && c.DueAt > ranAt && c.DueAt.Sub(ranAt)%g.every == 0
+	}
+	if slices.ContainsFunc(l.ranNow, moved) && (early || c.DueAt.Sub(g.anchor)%g.every != 0) {
 		return
 	}
 	where := "grid of " + c.Key
@@ -300,6 +305,6 @@ func (l *grids) claim(h *history, pool string, c Claim) {
 	default:
 		l.missing[h.pools.byName(pool)] += int64(c.DueAt.Sub(next) / g.every)
 	}
-	g.came, g.over, g.last = true, false, c.DueAt
+	g.came, g.over, g.last, g.catchUp = true, false, c.DueAt, c.CatchUp
 	l.claims[c.Permit.Token] = g
 }
