@@ -63,12 +63,13 @@ func (c *census) checkQueueState(where string, f *flow) {
 			return wakeAt != 0 && slices.Contains(ownAsideReasons, state.reason())
 		}
 		latest := max(wakeAt, c.t.Add(reserve.RecheckAfter))
-		if behind(to, wakeAt) { // it may lack tokens for longer
+		stillPaused := false
+		if behind(to, wakeAt) { // it may lack tokens, or be paused, for longer
 			if why, at := f.tenant.rateReason(new(f.headUsage(src)), c.t); why == own.state.reason() {
-				latest = max(latest, at)
+				latest, stillPaused = max(latest, at), why == ProviderPaused && own.wakeAt == at
 			}
 		}
-		rechecked := behind(own.state, own.wakeAt) && own.wakeAt <= latest ||
+		rechecked := behind(own.state, own.wakeAt) && own.wakeAt <= latest || stillPaused ||
 			src == fromJobs && wakeAt == parkNow && c.keyIsKept(f)
 		if own.state == steppedAside && to.queued() {
 			c.equal(where+" could step back in, and has a timer", own.wakeAt != 0, true)

@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/admitd/admit/admission/internal/ident"
 	"github.com/admitd/admit/admission/internal/occupancy"
 	"github.com/admitd/admit/internal/dev/seeds"
 )
@@ -266,9 +267,10 @@ var floods = []struct {
 		})
 	}},
 	{"overrides", func(h *floodHistory) {
+		h.shape.idBytes = min(h.shape.idBytes, ident.MaxLength)
 		h.each(func() Op {
 			row := TenantPolicy{ID: h.id(), Weight: 2}
-			if h.shape.keys {
+			if h.shape.keys && h.pools.byName("p").buckets.Has(ScopeTenant, "b0") {
 				row.Buckets = map[string]BucketOverride{strings.Clone("b0"): {Capacity: 7, Refill: 1, Period: time.Hour}}
 			}
 			return &PutTenants{Pool: "p", Rows: []TenantPut{{Tenant: row}}}
