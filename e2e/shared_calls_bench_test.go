@@ -57,7 +57,9 @@ func BenchmarkSharedCalls(b *testing.B) {
 				n := newNotifier(b, language, 1, -1)
 				jobs := load.jobs(n)
 				n.startWorkers(load.workers)
+				n.admitctl("", "lane", "pause", "email", "bulk") // or the workers' first calls would wait for the CPU that the load takes
 				n.schedule(jobs)
+				n.admitctl("", "lane", "resume", "email", "bulk")
 				n.measure(b, load.codes)
 			})
 		}
