@@ -21,7 +21,7 @@ async function send(batch: Claim[]): Promise<void> {
   });
 }
 
-await fetch('data:,'); // loads fetch now, or the first calls would be later than the policy's margin
+await fetch('data:,'); // loads fetch now, which would otherwise delay the first calls
 const client = new Client();
 process.once('SIGTERM', () => client.close());
 await client.workBatches('email', send, { batchSize: 100, concurrency: 1000 }); // 1,000 jobs at once
