@@ -1,5 +1,7 @@
+import gc
 import runpy
 import sys
+import threading
 import time
 from concurrent.futures import ThreadPoolExecutor
 from types import SimpleNamespace
@@ -87,6 +89,30 @@ def test_rejected_job_leaves_no_payload(site):
     with pytest.raises(TypeError, match="must be declared"):
         site.queue.enqueue("acme", site.app.signature("other"))
     assert not site.store.keys()
+
+
+def test_threads_that_connect_at_once_keep_their_calls(site, monkeypatch):
+    connect, connecting = admit.celery._redis_url.connect, threading.Event()
+
+    def paused():
+        return site.store.info("clients")["blocked_clients"]
+
+    def connect_first_thread_last(*args):
+        if not connecting.is_set():
+            connecting.set()
+            until(paused)
+        return connect(*args)
+
+    monkeypatch.setattr(admit.celery._redis_url, "connect", connect_first_thread_last)
+    site.store.client_pause(60_000, all=False)
+    with ThreadPoolExecutor(2) as threads:
+        first = threads.submit(site.queue.enqueue, "acme", site.record.s("first"))
+        connecting.wait()
+        second = threads.submit(site.queue.enqueue, "acme", site.record.s("second"))
+        until(lambda: second.done() or paused() == 2)
+        gc.collect()
+        site.store.client_unpause()
+    assert site.store.exists(f"admit:jobs:job:{first.result()}", f"admit:jobs:job:{second.result()}") == 2
 
 
 @pytest.mark.parametrize("scheme", ["sentinel", "rediss", "redis+socket"])

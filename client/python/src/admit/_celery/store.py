@@ -97,7 +97,8 @@ class Store:
 
     @cached_property
     def _redis(self) -> Any:  # created late, because an app can be configured after its tasks are declared
-        return self._connect()
+        # Several threads may get here. All use the first client, because one that is replaced closes its connections.
+        return vars(self).setdefault("_redis", self._connect())
 
     def job_key(self, key: str) -> str:
         return f"{self._prefix}job:{key}"
