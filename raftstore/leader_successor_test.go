@@ -72,6 +72,11 @@ func TestDuringATransferARetryIsDecidedByTheLog(t *testing.T) {
 	if leader.term.Load().transferBegan.Swap(new(time.Now().Add(time.Hour))) == nil { // however slow this test is
 		t.Error("the transfer was not recorded")
 	}
+	// Raft reports a failed transfer just before it accepts entries again.
+	c.eventually("the leader accepts writes", func() bool {
+		_, err := leader.Do(t.Context(), Request{Op: &admission.Acquire{Pool: "unknown", Tenant: "acme", RequestID: "probe"}})
+		return err == nil
+	})
 	for name, send := range map[string]func(){
 		"an idle poll": func() { receive(t, leader.poll(t.Context(), 1, 0)) },
 		"a refusal":    func() { leader.do(&admission.Acquire{Pool: "unknown", Tenant: "acme", RequestID: "r"}) },
