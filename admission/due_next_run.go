@@ -55,14 +55,6 @@ func (op *Release) namesNextRun() bool {
 	return op.Outcome == OutcomeSnoozed || op.NextRunAt != 0 || op.NextRunIn != 0
 }
 
-// RequiredLevel implements GatedOp.
-func (op *Release) RequiredLevel() (FeatureLevel, string) {
-	if op.namesNextRun() {
-		return Level10, "a snooze or a next run"
-	}
-	return 0, ""
-}
-
 func (op *Release) nextRun(now Wall) nextRun {
 	switch {
 	case !op.namesNextRun():

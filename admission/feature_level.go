@@ -18,10 +18,11 @@ const (
 	Level8  FeatureLevel = 8
 	Level9  FeatureLevel = 9
 	Level10 FeatureLevel = 10
+	Level11 FeatureLevel = 11
 )
 
 // LatestLevel returns the highest feature level that this version supports.
-func LatestLevel() FeatureLevel { return Level10 }
+func LatestLevel() FeatureLevel { return Level11 }
 
 // FloorLevel returns the lowest feature level at which this version serves requests: that of the previous release.
 //

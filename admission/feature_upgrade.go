@@ -31,6 +31,7 @@ func migrations() []func(*State) {
 			}
 			s.seatRunningJobs()
 		},
+		Level11: nil,
 	}
 }
 

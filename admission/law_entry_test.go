@@ -62,12 +62,9 @@ type life struct {
 // followPolicy takes the retry settings and the cadence that are in force.
 func (x *life) followPolicy(h *history) {
 	p := h.pools.byName(x.pool)
-	retry, most := p.lane(x.lane).retry, int32(25)
-	if (x.letter != 0 || x.rhythm.recurs()) && !h.featureLevel.has(retryUntilOvertaken) {
-		most = 5
-	}
+	retry := p.lane(x.lane).retry
 	x.stated = cmp.Or(x.spec.MaxAttempts, retry.MaxAttempts) != 0
-	x.most, x.base, x.max = cmp.Or(x.spec.MaxAttempts, retry.MaxAttempts, most), retry.Base, retry.Max
+	x.most, x.base, x.max = cmp.Or(x.spec.MaxAttempts, retry.MaxAttempts, 25), retry.Base, retry.Max
 	if c := p.cadences[x.rhythm.cadence.Name]; c != nil {
 		x.rhythm.cadence = *c
 	}

@@ -8,7 +8,7 @@ import "github.com/admitd/admit/admission/internal/limit"
 // The result depends on the policy, so call it before the Acquire is logged.
 func (s *State) Prepay(op *Acquire, earlier []Acquire) {
 	p := s.pools.byName(op.Pool)
-	if p == nil || p.draining || s.featureLevel < Level10 {
+	if p == nil || p.draining {
 		return
 	}
 	paid, u := map[string]int64{}, op.usage()

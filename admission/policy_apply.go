@@ -13,19 +13,6 @@ import (
 
 // This file applies a policy to the pools, and keeps the policy history.
 
-// RequiredLevel implements GatedOp.
-func (op ApplyPolicy) RequiredLevel() (FeatureLevel, string) {
-	for i := range op.Policy.Pools {
-		switch p := &op.Policy.Pools[i]; {
-		case slices.ContainsFunc(p.Buckets, func(b BucketPolicy) bool { return b.AllTenants }):
-			return Level10, "all_tenants"
-		case slices.ContainsFunc(p.Lanes, func(l LanePolicy) bool { return l.MinShare != 0 }):
-			return Level10, "min_share"
-		}
-	}
-	return 0, ""
-}
-
 // applyPolicy replaces the policy. Pools, lanes and buckets keep their state by name.
 func (s *State) applyPolicy(op ApplyPolicy) *PolicyResult {
 	res, left := s.tryPolicy(op)

@@ -7,14 +7,6 @@ import (
 
 // This file applies an operator's Pause. limit_throttle.go has the pauses that a provider causes.
 
-// RequiredLevel implements GatedOp.
-func (op Pause) RequiredLevel() (FeatureLevel, string) {
-	if op.Kind == TargetKey && op.Tenant == "" {
-		return Level10, "resuming a key without a tenant"
-	}
-	return 0, ""
-}
-
 // pause pauses or resumes a tenant, a lane, a POOL bucket or a group, or resumes a key.
 func (s *State) pause(op Pause) *PauseResult {
 	p := s.pools.byName(op.Pool)

@@ -34,9 +34,6 @@ type DeleteTenantResult struct{ Err *Error }
 
 func (*DeleteTenant) isOp() {}
 
-// RequiredLevel implements GatedOp.
-func (*DeleteTenant) RequiredLevel() (FeatureLevel, string) { return Level10, "DeleteTenant" }
-
 // TenantDeletion is the progress of one tenant's deletion from a pool.
 type TenantDeletion struct {
 	Tenant string

@@ -239,7 +239,6 @@ func TestDeleteTenantRefusals(t *testing.T) {
 	s := tell(t, PoolPolicy{})
 	reason := func(op *DeleteTenant) ErrorReason { return s.do(op)[0].(*DeleteTenantResult).Err.Reason }
 	want(t, "an unknown pool", reason(&DeleteTenant{Pool: "q", Tenant: "acme"}), PoolNotFound)
-	want(t, "at the floor", FloorLevel().Check(&DeleteTenant{}).Reason, UpgradeRequired)
 
 	var ops []Op
 	for i := range MaxDeletions + 1 {

@@ -102,7 +102,7 @@ func (t *term) propose(gap time.Duration, level admission.FeatureLevel) error {
 	if level > t.s.featureLevel() {
 		opening = append(opening, upgradeTo(level))
 	}
-	if budget, changed := t.s.openingBudget(level); changed {
+	if budget, changed := t.s.openingBudget(); changed {
 		opening = append(opening, budget)
 	}
 	var ops [][]byte

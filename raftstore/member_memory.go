@@ -8,7 +8,7 @@ import (
 )
 
 // This file keeps the engine's memory budget in line with the cluster's smallest member, since every member holds the
-// whole state. The leader logs it in the first entry of its term, after an upgrade, and when it checks its members.
+// whole state. The leader logs it in the first entry of its term, and when it checks its members.
 
 // nodeOverhead is the live heap of a busy node besides its state: buffers, queues and the log's cache.
 const nodeOverhead = 24 << 20
@@ -40,12 +40,9 @@ func smallerBudget(a, b int64) int64 {
 	return min(a, b)
 }
 
-// openingBudget is nextMemoryBudget for the entry that opens a term at level. It asks the other members only in a new
+// openingBudget is nextMemoryBudget for the entry that opens a term. It asks the other members only in a new
 // cluster, because waiting for a failed leader would delay a failover.
-func (s *Store) openingBudget(level admission.FeatureLevel) (op admission.SetMemoryBudget, changed bool) {
-	if level.Check(op) != nil {
-		return op, false
-	}
+func (s *Store) openingBudget() (op admission.SetMemoryBudget, changed bool) {
 	var others []peer.Info
 	if s.cluster != nil && s.fsm.index() == 0 {
 		others = s.cluster.ask(s.cluster.ctx, s.cluster.members())
@@ -56,7 +53,7 @@ func (s *Store) openingBudget(level admission.FeatureLevel) (op admission.SetMem
 // updateMemoryBudget logs the budget if it has to change. After a failure, the next check of the members tries again.
 func (s *Store) updateMemoryBudget(ctx context.Context, others []peer.Info) {
 	op, changed := s.nextMemoryBudget(others)
-	if !changed || s.featureLevel().Check(op) != nil {
+	if !changed {
 		return
 	}
 	if _, err := s.Do(ctx, Request{Op: op}); err != nil {

@@ -12,15 +12,11 @@ func (n *node) memoryBudget() (bytes int64) {
 	return bytes
 }
 
-func TestASingleNodeHasABudgetFromTheUpgradeOn(t *testing.T) {
+func TestASingleNodeHasABudgetOnceItReachesTheFloor(t *testing.T) {
 	t.Parallel()
-	n := startNode(t, Config{Dir: t.TempDir(), MemoryLimit: 3 << 30, HoldLevel: true, maxLevel: admission.Level9, minLevel: admission.Level9}, clock.System())
-	n.cfg.maxLevel = 0
+	n := startNode(t, Config{Dir: t.TempDir(), HoldLevel: true, maxLevel: floor - 1, minLevel: floor - 1}, clock.System())
+	n.cfg.minLevel, n.cfg.maxLevel, n.cfg.MemoryLimit = 0, 0, 3<<30
 	n.restart()
-	if got := n.memoryBudget(); got != 0 {
-		t.Errorf("level 9 has a budget of %d", got)
-	}
-	n.do(admission.Upgrade{Level: admission.Level10})
 	if got := n.memoryBudget(); got != 1512<<20 {
 		t.Errorf("after the upgrade the budget is %d MiB", got>>20)
 	}

@@ -114,9 +114,6 @@ func (t *term) upgrade(ctx context.Context, reqs []Request) (answers []Answer, e
 		answers, err = t.decide(ctx, reqs, make([]Answer, len(reqs)))
 		return nil, err
 	})
-	if err == nil {
-		t.s.updateMemoryBudget(ctx, nil)
-	}
 	return answers, err
 }
 

@@ -5,7 +5,7 @@
 set -euo pipefail
 
 # The released commits, by feature level, up to the floor.
-released=([1]=d816dfa [2]=f6632de [3]=c154805d [4]=97d4fb88 [5]=03f74471 [6]=139b1662 [7]=aa8eda62 [8]=7e464430 [9]=bbb7d27c)
+released=([1]=d816dfa [2]=f6632de [3]=c154805d [4]=97d4fb88 [5]=03f74471 [6]=139b1662 [7]=aa8eda62 [8]=7e464430 [9]=bbb7d27c [10]=2c91f587)
 
 [[ $# -ge 2 && $1 == last ]] || { echo "usage: tools/releases.sh last COMMAND..." >&2 && exit 2; }
 shift

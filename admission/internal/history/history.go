@@ -116,9 +116,6 @@ func New(t *rapid.T, allowed Features) *Generator {
 	if g.Uses(EarlierLevels) {
 		g.level = pick(g, "level", g.level, g.level, g.level, admission.FloorLevel())
 	}
-	if g.level < admission.Level10 {
-		g.features &^= MinShares
-	}
 	if allowed&Quotas == 0 || !g.oneIn(16, "many buckets") {
 		g.features &^= ManyBuckets
 	}

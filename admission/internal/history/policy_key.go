@@ -8,7 +8,7 @@ import (
 
 // shareKey sometimes gives a KEY bucket all_tenants, and changes the settings that cannot go with it.
 func (g *Generator) shareKey(p *admission.PoolPolicy, b *admission.BucketPolicy) {
-	if b.Calendar.Window != 0 || g.level != admission.LatestLevel() || !g.oneIn(2, "all_tenants") {
+	if b.Calendar.Window != 0 || !g.oneIn(2, "all_tenants") {
 		return
 	}
 	if i := slices.IndexFunc(p.Buckets, func(o admission.BucketPolicy) bool { return o.AllTenants }); i >= 0 {
