@@ -24,7 +24,11 @@ func (c *cluster) checkFeatures() {
 		c.checkBilling(v)
 		c.checkThrottledJob(v)
 		c.checkSharedCall(v)
+		c.checkSharedKey(v)
+		c.checkNextRun(v)
+		c.checkTenantDeletion(v)
 	}
+	c.checkEarlierGrants()
 	c.checkGoClient()
 }
 
@@ -173,6 +177,71 @@ func (c *cluster) checkSharedCall(v version) {
 	}
 	if out := run("due list kinds"); strings.Contains(out, "acme") {
 		c.t.Errorf("%s admitctl due list: the job runs again despite --rerun=false:\n%s", v.name, out)
+	}
+}
+
+// checkSharedKey spends a value that all tenants share, leaves another tenant's job in its line, and pauses and resumes it.
+// The job's lane has a min_share.
+func (c *cluster) checkSharedKey(v version) {
+	c.t.Helper()
+	run := func(args string) string { return c.mustAdmitctl(v, strings.Fields(args)...) }
+	host := client.NewRequestID()
+	keys := " --category page --keys host=" + host
+	token := run("acquire crawl --tenant acme" + keys)
+	if _, err := c.admitctl(v, strings.Fields("acquire crawl --tenant beta --wait 200ms"+keys)...); err == nil || !strings.Contains(err.Error(), "KEY_RATE") {
+		c.t.Errorf("%s admitctl: another tenant's request for a spent host got %v, want KEY_RATE", v.name, err)
+	}
+	run("due schedule crawl --tenant beta --key " + host + keys)
+	poll := &admitv1.NextDueRequest{Pool: "crawl", MaxWait: durationpb.New(200 * time.Millisecond)}
+	if resp, err := c.api.Admission().NextDue(c.t.Context(), poll); err != nil || len(resp.GetClaims()) != 0 {
+		c.t.Errorf("poll for the jobs of spent hosts: %v, %v", resp, err)
+	}
+	run("release " + token + " --outcome THROTTLED --bucket host --retry-after 10m")
+	run("bucket resume crawl host --key " + host)
+}
+
+// checkNextRun snoozes a job that has one attempt, and then names its next run.
+func (c *cluster) checkNextRun(v version) {
+	c.t.Helper()
+	run := func(args string) string { return c.mustAdmitctl(v, strings.Fields(args)...) }
+	tenant := client.NewRequestID()
+	run("due schedule reminders --key weekly --max-attempts 1 --tenant " + tenant)
+	poll := &admitv1.NextDueRequest{Pool: "reminders", Tenant: tenant, MaxWait: durationpb.New(30 * time.Second)}
+	for _, flags := range []string{" --outcome SNOOZED --next-run 0s", " --next-run 2100-01-31T09:00:00Z"} {
+		resp, err := c.api.Admission().NextDue(c.t.Context(), poll)
+		if err != nil || len(resp.GetClaims()) != 1 {
+			c.t.Fatalf("claim the job: %v, %v", resp, err)
+		}
+		run("release " + resp.GetClaims()[0].GetPermit().GetToken() + flags)
+	}
+	if out := run("due get reminders -o json --key weekly --tenant " + tenant); !strings.Contains(out, "2100-01-31T09:00:00Z") {
+		c.t.Errorf("%s admitctl due get: output lacks the next run:\n%s", v.name, out)
+	}
+}
+
+// checkTenantDeletion deletes a tenant that has a job, an event and usage.
+func (c *cluster) checkTenantDeletion(v version) {
+	c.t.Helper()
+	run := func(args string) string { return c.mustAdmitctl(v, strings.Fields(args)...) }
+	tenant := client.NewRequestID()
+	run("release " + run("acquire reminders --tenant "+tenant))
+	run("due schedule reminders --key later --in 1h --tenant " + tenant)
+	run("events publish reminders --type checked --tenant " + tenant)
+	run("tenant delete reminders " + tenant + " --delete-usage")
+	if out := run("due list reminders --tenant " + tenant); strings.Contains(out, "later") {
+		c.t.Errorf("%s admitctl due list: a deleted tenant still has its job:\n%s", v.name, out)
+	}
+}
+
+// checkEarlierGrants asks twice for all of a bucket, for the same work.
+func (c *cluster) checkEarlierGrants() {
+	c.t.Helper()
+	tenant := client.NewRequestID()
+	for _, earlier := range [][]*admitv1.EarlierGrant{nil, {{Cost: new(int64(10))}}} {
+		req := &admitv1.AcquireRequest{Pool: "reminders", Tenant: tenant, Cost: new(int64(10)), RateOnly: true, EarlierGrants: earlier}
+		if resp, err := c.api.Admission().Acquire(c.t.Context(), req); err != nil || resp.GetDecision().GetPermit() == nil {
+			c.t.Errorf("Acquire with %d earlier grants: %v, %v", len(earlier), resp, err)
+		}
 	}
 }
 

@@ -65,3 +65,16 @@ pools:
   worker_categories: [push]
   tenants:
     overrides: [{id: acme, max_active: 5}]
+- name: crawl
+  permit_ttl: 1h
+  max_active: 10
+  fairness: {unit: COST}
+  buckets: [{name: host, scope: KEY, key: host, all_tenants: true, capacity: 1, refill: 1, period: 24h, charge: PERMIT}]
+  lanes: [{name: urgent}, {name: bulk, min_share: 20}]
+  categories: {preview: urgent, page: bulk}
+- name: reminders
+  permit_ttl: 1h
+  events: {}
+  usage: {}
+  finished_jobs: {}
+  buckets: [{name: quota, scope: TENANT, capacity: 10, one_shot: true}]
