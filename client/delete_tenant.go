@@ -42,7 +42,7 @@ func (c *Client) DeleteTenant(ctx context.Context, pool, tenant string, options 
 	}
 	first, err := call(options.DryRun)
 	if status.Code(err) == codes.Unimplemented {
-		return nil, fmt.Errorf("a sidecar, or a node before 0.7.0, cannot delete a tenant; connect to the cluster's nodes: %w", err)
+		return nil, fmt.Errorf("a sidecar cannot delete a tenant; connect to the cluster's nodes: %w", err)
 	}
 	if err != nil || options.DryRun || options.NoWait {
 		return first.GetPools(), err

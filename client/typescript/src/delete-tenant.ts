@@ -32,7 +32,7 @@ export async function deleteTenant(cluster: Cluster, pool: string, tenant: Tenan
   const request = { pool: pool === '*' ? '' : pool, allPools: pool === '*', tenant: String(tenant), deleteUsage };
   const [first] = await cluster.call('DeleteTenant', { ...request, dryRun }).catch((error: unknown) => {
     if (!(error instanceof RpcError && error.code === 'UNIMPLEMENTED')) throw error;
-    throw new RpcError(error.code, "a sidecar, or a node before 0.7.0, cannot delete a tenant; connect to the cluster's nodes");
+    throw new RpcError(error.code, "a sidecar cannot delete a tenant; connect to the cluster's nodes");
   });
   for (let latest = first, pauseMs = 20; wait && !dryRun && latest.deleting; pauseMs = Math.min(2 * pauseMs, 1000)) {
     await sleep(pauseMs);

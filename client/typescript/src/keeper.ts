@@ -4,7 +4,7 @@ import { ATTEMPT_MS } from './connection';
 import { AdmitError, LeaseLost, RpcError } from './errors';
 import { validCode } from './failure';
 import type { LeaseResult, ReleaseRequest, ReleaseResponse } from './generated';
-import { LateCosts, wrongName } from './late-costs';
+import { LateCosts } from './late-costs';
 import type { Lease, Outcome } from './lease';
 import { List } from './list';
 import { finalOutcome, sharedOutcome } from './outcome';
@@ -98,10 +98,6 @@ export class Keeper {
       if (response.result === 'LEASE_LOST') lease.lose(new LeaseLost(false, response.lossReason));
       return response.result;
     } catch (error) {
-      if (outcome.outcome === 'THROTTLED' && outcome.bucket && error instanceof RpcError && error.code === 'INVALID_ARGUMENT') {
-        this.onError(wrongName(lease, request));
-        return this.release(lease, { ...outcome, bucket: undefined });
-      }
       const retried = error instanceof RpcError && error.transient && this.releaseLater(lease, request);
       if (!this.cluster.closed) this.report(`releasing a permit failed; it will ${retried ? 'be retried' : 'expire'}`, error);
       return lease.lost ? 'LEASE_LOST' : undefined;

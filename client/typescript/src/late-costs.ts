@@ -11,7 +11,7 @@ const FLUSH_WITHIN_MS = 3000;
 const FORGOTTEN = 'the cluster has forgotten the permit';
 const ADVICE = "raise the pool's limits.ended_permits, or give rateOnly middleware settle: true";
 
-export function wrongName(lease: Lease, { bucket, actualCosts, observed }: Partial<ReleaseRequest>): AdmitError {
+function wrongName(lease: Lease, { bucket, actualCosts, observed }: Partial<ReleaseRequest>): AdmitError {
   const names = Object.keys({ ...actualCosts, ...observed });
   const suspects = JSON.stringify(bucket ? [bucket, ...names] : names);
   return new AdmitError(`a release in pool "${lease.permit.pool}" cannot affect one of ${suspects}; correct or omit that name`);

@@ -171,7 +171,6 @@ type AcquireRequest struct {
 	// The grants that the same work already has in this pool and tenant, as when a request passes two middleware limits; at
 	// most 8. A bucket that they share with this request is charged once, with the largest of their costs: what they took is
 	// deducted from this request's cost and actual cost there. Report an actual cost on one of the permits only.
-	// Ignored below feature level 10.
 	EarlierGrants []*EarlierGrant `protobuf:"bytes,26,rep,name=earlier_grants,json=earlierGrants,proto3" json:"earlier_grants,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache

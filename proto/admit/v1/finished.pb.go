@@ -291,10 +291,9 @@ type FinishedJob struct {
 	// The time from `due_at` to `started_at`, or to `finished_at` if it ended in the queue. It
 	// includes earlier attempts, snoozes and time as a dead letter.
 	Waited *durationpb.Duration `protobuf:"bytes,12,opt,name=waited,proto3" json:"waited,omitempty"`
-	// How many times it was released as THROTTLED since `due_at`, up to 65,535. Needs feature level 10.
+	// How many times it was released as THROTTLED since `due_at`, up to 65,535.
 	Throttles int32 `protobuf:"varint,13,opt,name=throttles,proto3" json:"throttles,omitempty"`
-	// The code of its last failed attempt, as in `failure_code`, but with any outcome. For a job
-	// that is not DEAD, it needs feature level 10.
+	// The code of its last failed attempt, as in `failure_code`, but with any outcome.
 	LastFailureCode string `protobuf:"bytes,14,opt,name=last_failure_code,json=lastFailureCode,proto3" json:"last_failure_code,omitempty"`
 	unknownFields   protoimpl.UnknownFields
 	sizeCache       protoimpl.SizeCache

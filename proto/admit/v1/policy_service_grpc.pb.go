@@ -129,7 +129,7 @@ type PolicyServiceClient interface {
 	// that the pool has never seen. The policy is not changed. Idempotent.
 	//
 	// Errors: INVALID_ARGUMENT, NOT_FOUND (POOL_NOT_FOUND), FAILED_PRECONDITION (POOL_MOVED;
-	// LIMIT_REACHED if a pool is deleting 1000 tenants; UPGRADE_REQUIRED), UNAVAILABLE.
+	// LIMIT_REACHED if a pool is deleting 1000 tenants), UNAVAILABLE.
 	DeleteTenant(ctx context.Context, in *DeleteTenantRequest, opts ...grpc.CallOption) (*DeleteTenantResponse, error)
 	// ResetBucket makes a bucket full: it clears usage and debt. A pause stays, and
 	// so do tokens that sidecars have leased or that permits hold in a concurrent
@@ -422,7 +422,7 @@ type PolicyServiceServer interface {
 	// that the pool has never seen. The policy is not changed. Idempotent.
 	//
 	// Errors: INVALID_ARGUMENT, NOT_FOUND (POOL_NOT_FOUND), FAILED_PRECONDITION (POOL_MOVED;
-	// LIMIT_REACHED if a pool is deleting 1000 tenants; UPGRADE_REQUIRED), UNAVAILABLE.
+	// LIMIT_REACHED if a pool is deleting 1000 tenants), UNAVAILABLE.
 	DeleteTenant(context.Context, *DeleteTenantRequest) (*DeleteTenantResponse, error)
 	// ResetBucket makes a bucket full: it clears usage and debt. A pause stays, and
 	// so do tokens that sidecars have leased or that permits hold in a concurrent

@@ -42,12 +42,7 @@ func WritePool(p admission.Policy, name string) *admitv1.Pool {
 
 // WriteRules returns the pool of an Envoy domain without its tenants, or nil.
 func WriteRules(p admission.Policy, domain string) *admitv1.Pool {
-	out := writePoolWhere(p, func(pool admission.PoolPolicy) bool { return pool.EnvoyDomain() == domain })
-	for _, rule := range out.GetEnvoy().GetRules() {
-		// State the default, because a sidecar of 0.6.0 reads an absent value as false.
-		rule.KeepTenantNames = new(rule.KeepTenantNames == nil)
-	}
-	return out
+	return writePoolWhere(p, func(pool admission.PoolPolicy) bool { return pool.EnvoyDomain() == domain })
 }
 
 func writePoolWhere(p admission.Policy, matches func(admission.PoolPolicy) bool) *admitv1.Pool {

@@ -37,7 +37,7 @@ async def delete(
         response, _ = await rpc.call(request)
     except RpcError as error:
         if error.code == "UNIMPLEMENTED":
-            message = "a sidecar, or a node before 0.7.0, cannot delete a tenant; connect to the cluster's nodes"
+            message = "a sidecar cannot delete a tenant; connect to the cluster's nodes"
             raise RpcError(error.code, error.reason, message) from error
         raise
     held = [TenantData(p.pool, dict(sorted(p.rows.items())), p.running, p.in_policy) for p in response.pools]

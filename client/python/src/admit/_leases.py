@@ -193,7 +193,8 @@ class Leases:
         rejection = None
         for permit, request in list(pending.items()):
             try:
-                await self._release_one(permit, request, within)
+                response, _ = await self.rpc.call(request, within=within)
+                _check_response(permit, request, response)
             except RpcError as error:
                 if error.transient:
                     raise
@@ -201,19 +202,6 @@ class Leases:
             del pending[permit]
         if rejection:
             raise rejection
-
-    async def _release_one(self, permit: Permit, request: ReleaseRequest, within: float) -> None:
-        try:
-            response, _ = await self.rpc.call(request, within=within)
-        except RpcError as error:
-            if error.code != "INVALID_ARGUMENT" or request.outcome != pb.OUTCOME_THROTTLED or not request.bucket:
-                raise
-            # A cluster at feature level 9 refuses a wrong name. Free the slot anyway.
-            log.warning("cannot pause bucket %r of pool %s: %s", request.bucket, permit.pool, error)
-            request.bucket = ""
-            await self._release_one(permit, request, within)
-            return
-        _check_response(permit, request, response)
 
 
 def _check_response(permit: Permit, request: ReleaseRequest, response: ReleaseResponse) -> None:
