@@ -9,7 +9,8 @@ import (
 	"strings"
 	"time"
 
-	"connectrpc.com/connect"
+	"connectrpc.com/connect/v2"
+	"connectrpc.com/connect/v2/connecthttp"
 	ratelimitv3 "github.com/envoyproxy/go-control-plane/envoy/service/ratelimit/v3"
 	"github.com/prometheus/client_golang/prometheus"
 	"google.golang.org/grpc"
@@ -61,11 +62,21 @@ type httpAPI struct {
 	server      *Server
 	gate        checkpoint
 	interceptor grpc.UnaryServerInterceptor
-	routes      map[string]*connect.Handler
+	routes      httpRoutes
 	readOnly    bool
 	adminToken  string // set only by OpenHTTPAPI
 	overload    *limiter.Groups
 	waits       httpWaits
+}
+
+// httpRoutes holds connect's handler for each method.
+type httpRoutes map[string]http.Handler
+
+// Handle omits connect's catch-all route for each service, so that an unknown method is a plain 404.
+func (r httpRoutes) Handle(pattern string, handler http.Handler) {
+	if !strings.HasSuffix(pattern, "/") {
+		r[pattern] = handler
+	}
 }
 
 // newHTTPCounter returns the counter of API calls over HTTP.
@@ -93,16 +104,15 @@ func (s *Server) HTTPAPI(guard Guard, maxWaiting int) http.Handler {
 func newHTTPAPI(s *Server, guard Guard, maxWaiting int) *httpAPI {
 	gate := checkpoint{guard, s.chains.authorizer.audit}
 	h := &httpAPI{
-		server: s, gate: gate, interceptor: s.chains.unary(gate), routes: map[string]*connect.Handler{},
+		server: s, gate: gate, interceptor: s.chains.unary(gate), routes: httpRoutes{},
 		overload: s.api.limiter.NewGroups(), waits: httpWaits{limit: int64(maxWaiting)},
 	}
+	methods := connect.NewServer()
 	for method := range s.api.methods {
-		h.routes[method] = connect.NewUnaryHandlerSimple(method, func(ctx context.Context, body *[]byte) (*[]byte, error) {
-			resp, err := h.call(ctx, method, *body)
-			ctx.Value(errorCaptureKey{}).(*errorCapture).callErr = err
-			return &resp, err
-		}, connect.WithCodec(rawJSON{}), connect.WithReadMaxBytes(maxReceiveBytes), connect.WithCompression("gzip", nil, nil))
+		methods.Register(connect.Method{Spec: connect.Spec{Procedure: method, StreamType: connect.StreamTypeUnary}, Handler: h.serveUnary})
 	}
+	connecthttp.Mount(h.routes, methods,
+		connecthttp.WithCodecs(rawJSON{}), connecthttp.WithReadMaxBytes(maxReceiveBytes), connecthttp.WithCompressors())
 	delete(h.routes, forwardv1.ForwardService_ReadPoint_FullMethodName) // for nodes only
 	return h
 }
@@ -178,6 +188,23 @@ func (h *httpAPI) serve(w http.ResponseWriter, r *http.Request, method string) e
 	defer h.server.api.waits.Leave(wait) // the body is held until then
 	h.routes[method].ServeHTTP(capture, r)
 	return capture.err()
+}
+
+// serveUnary is connect's handler for every method.
+func (h *httpAPI) serveUnary(ctx context.Context, spec connect.Spec, stream connect.ServerStream) error {
+	var body []byte
+	if err := stream.Receive(&body); err != nil {
+		return err
+	}
+	if err := ctx.Err(); err != nil {
+		return err // a slow upload used up the deadline, or the caller has gone
+	}
+	resp, err := h.call(ctx, spec.Procedure, body)
+	if err != nil {
+		ctx.Value(errorCaptureKey{}).(*errorCapture).callErr = err
+		return err
+	}
+	return stream.Send(resp)
 }
 
 func (h *httpAPI) call(ctx context.Context, method string, body []byte) ([]byte, error) {

@@ -7,7 +7,7 @@ import (
 	"fmt"
 	"net/http"
 
-	"connectrpc.com/connect"
+	"connectrpc.com/connect/v2"
 )
 
 // errorCapture passes successful responses through and withholds connect's error bodies,

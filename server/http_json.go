@@ -2,7 +2,9 @@ package server
 
 import (
 	"bytes"
+	"context"
 	"fmt"
+	"io"
 	"regexp"
 	"strings"
 
@@ -16,16 +18,20 @@ import (
 	"github.com/admitd/admit/server/internal/convert"
 )
 
-// rawJSON is a connect codec for *[]byte. It defers parsing until the limiter has admitted
+// rawJSON is a connect codec for raw bytes. It defers parsing until the limiter has admitted
 // the call. Connect's own codec would also drop unknown fields and enum names.
 type rawJSON struct{}
 
-func (rawJSON) Name() string                  { return "json" }
-func (rawJSON) Marshal(v any) ([]byte, error) { return *v.(*[]byte), nil }
+func (rawJSON) Name() string { return "json" }
 
-func (rawJSON) Unmarshal(data []byte, v any) error {
-	*v.(*[]byte) = bytes.Clone(data) // connect reuses the buffer
-	return nil
+func (rawJSON) MarshalWrite(_ context.Context, dst io.Writer, msg any) error {
+	_, err := dst.Write(msg.([]byte))
+	return err
+}
+
+func (rawJSON) UnmarshalRead(_ context.Context, src io.Reader, msg any) (err error) {
+	*msg.(*[]byte), err = io.ReadAll(src)
+	return err
 }
 
 // decodeJSON parses a request. An empty body is an empty request.
