@@ -351,3 +351,13 @@ func (pt *permitTable) dedupeKeyFreeAt(t *tenant, key string) Instant {
 	}
 	return logtime.Never
 }
+
+// Consulted is a limit that was checked. Reason is ReasonNone if the request passes it.
+type Consulted struct {
+	Limit
+	Reason   Reason
+	Adaptive AdaptiveLimit
+	// ReadyIn is the time until a blocking bucket is unpaused and has the tokens, ignoring the work ahead. It is 0 if the
+	// bucket has them now, or if time alone is not enough.
+	ReadyIn time.Duration
+}

@@ -16,6 +16,14 @@ import (
 // lease (see due_lease.go) on its tracks instead of on their lane. So jobs whose workers wait have capacity set aside
 // in their turn, while jobs whose workers are down have no lease, hold nobody up and save no turns.
 
+// workerCategory returns the track's category if workers may ask for it, and otherwise "".
+func (tr *track) workerCategory() string {
+	if tr.category != "" && tr.lane.pool.workerCategories.Has(tr.category) {
+		return tr.category
+	}
+	return ""
+}
+
 // selects reports whether the call asks for the track's category.
 func (n *NextDue) selects(tr *track) bool {
 	return len(n.Categories) == 0 || slices.Contains(n.Categories, tr.category)

@@ -15,7 +15,7 @@ import (
 // group indexes the queues of a group that has queued jobs.
 type group struct {
 	paused bool
-	// queues counts its queues, and queued their jobs.
+	// queues includes those that are not ready, and queued is the number of jobs in all of them.
 	queues, queued int64
 	// active and stopped hold its ready queues, by whether queueRow.paused is set.
 	active, stopped collection.Heap[*groupMember]

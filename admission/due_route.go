@@ -13,7 +13,7 @@ import (
 type route struct {
 	flow *flow
 	name string
-	// queues counts its queues. plain is the one for jobs without a group, a size or keys.
+	// queues includes those that are not ready. plain is the queue for jobs without a group, a size or keys.
 	queues int
 	plain  *queue
 	// ready holds the queues with a due job that are neither paused nor parked, ordered by their first job.

@@ -46,7 +46,7 @@ type flow struct {
 	// aside holds, by source, the asideLine items of the flow's jobs and waiters while a long permit keeps them
 	// out of the fair queue; see fair_step_aside.go.
 	aside [2]*asideSource
-	// unserved is its wait for a grant, which only reads use; see read_starved_index.go. unservedAs selects its list, or is
+	// unserved is its wait for a grant, which only reads use; see fair_unserved.go. unservedAs selects its list, or is
 	// notQueued. grantsAtWait is grantsElsewhere when the wait began. Those two share a word with the flags below, so that a
 	// flow stays within flowBytes.
 	unserved     unservedWait

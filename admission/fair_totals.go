@@ -204,6 +204,14 @@ type flowAge struct {
 	flow   *flow
 }
 
+// oldestAge returns the age of the first item, or 0 if there is none.
+func oldestAge(list collection.Tree[flowAge], w Wall) time.Duration {
+	if first, ok := list.Min(); ok {
+		return max(w.Sub(first.since), 0)
+	}
+	return 0
+}
+
 func flowAgeLess(a, b flowAge) bool {
 	if a.since != b.since {
 		return a.since < b.since

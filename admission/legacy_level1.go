@@ -8,7 +8,7 @@ import (
 // These functions keep the behaviour of feature level 1, so that its logs replay to the same results. Each
 // legacy function is called when a rule of feature_rule.go does not apply.
 
-// legacyThrottle is throttle without throttleAllBuckets.
+// legacyThrottle pauses one bucket for a THROTTLED release: the one that it names, or else the pool's only POOL bucket.
 func (s *State) legacyThrottle(p *permitRow, op *Release) *Error {
 	if op.Bucket != "" {
 		if found, _ := s.pauseCharged(p, op.Bucket, op.RetryAfter); found {

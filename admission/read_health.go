@@ -180,29 +180,3 @@ func (s *State) Limits(at Instant, pool string) []LimitUse {
 	}
 	return append(all, LimitUse{"keys", p.buckets.MostKeys(), p.limits.Keys})
 }
-
-// peak tracks the maximum of a per-tenant count that changes by one at a time.
-type peak struct {
-	most int64
-	// tenants maps each non-zero count to the number of tenants that have it.
-	tenants map[int64]int64
-}
-
-// move records that one tenant's count went up or down by one.
-func (p *peak) move(from, to int64) {
-	if p.tenants == nil {
-		p.tenants = map[int64]int64{}
-	}
-	if from > 0 {
-		p.tenants[from]--
-		if p.tenants[from] == 0 {
-			delete(p.tenants, from)
-		}
-	}
-	if to > 0 {
-		p.tenants[to]++
-	}
-	if to > p.most || p.tenants[p.most] == 0 { // a new maximum, or its only holder went down
-		p.most = to
-	}
-}

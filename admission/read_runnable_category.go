@@ -91,14 +91,6 @@ func (s *State) runningByCategory(l *lane) []CategoryJobs {
 	return rows
 }
 
-// workerCategory returns the track's category if workers may ask for it, and otherwise "".
-func (tr *track) workerCategory() string {
-	if tr.category != "" && tr.lane.pool.workerCategories.Has(tr.category) {
-		return tr.category
-	}
-	return ""
-}
-
 func anyTrack(*track) bool { return true }
 
 // tenantHasRival reports whether the tenant has work of another worker category in a track that matches.
@@ -108,7 +100,8 @@ func (f *flow) tenantHasRival(matches func(*track) bool) bool {
 	})
 }
 
-// poolHasRival is tenantHasRival for all tenants. For a lane with a min_share, higher lanes are rivals too.
+// poolHasRival reports whether any tenant has work in a matching track that competes with the flow's: work of another
+// worker category or, if the flow's lane has a min_share, of a higher lane.
 func (f *flow) poolHasRival(matches func(*track) bool) bool {
 	return slices.ContainsFunc(f.lane.pool.tracks, func(tr *track) bool {
 		rival := tr.workerCategory() != f.track.workerCategory() || (f.lane.minShare != nil && tr.lane.rank < f.lane.rank)

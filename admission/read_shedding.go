@@ -151,14 +151,6 @@ func (l *lane) state(w Wall) LaneState {
 	return row
 }
 
-// oldestAge returns the age of the first item, or 0 if there is none.
-func oldestAge(list collection.Tree[flowAge], w Wall) time.Duration {
-	if first, ok := list.Min(); ok {
-		return max(w.Sub(first.since), 0)
-	}
-	return 0
-}
-
 // totals counts the pool's held flows by reason.
 func (v *shedView) totals() []HeldTotal {
 	var n [WorkerWait + 1]int64

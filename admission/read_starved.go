@@ -156,13 +156,3 @@ func (list *lastGrants) after(since Instant) ([]WorkerQueue, limit.Mask) {
 	n, _ := slices.BinarySearchFunc(list.at, since, func(at, since Instant) int { return cmp.Compare(since, at) })
 	return list.queues[:n], list.takes[n]
 }
-
-// lacksBucketOutside reports whether the track's smallest work lacks tokens of a POOL bucket that is not in the mask.
-func (tr *track) lacksBucketOutside(mask limit.Mask, now Instant) bool {
-	for b := range tr.lane.buckets(now).Buckets(limit.PoolScope, tr.oneItem()) {
-		if b.Charge() > 0 && !mask.Has(&b) && !b.Gives(b.Charge(), tr.lane.leave(&b)) {
-			return true
-		}
-	}
-	return false
-}

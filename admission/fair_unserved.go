@@ -1,5 +1,7 @@
 package admission
 
+import "github.com/admitd/admit/admission/internal/limit"
+
 // This file keeps the index that State.Starved reads. No decision reads it, and it is not stored: a restore starts every
 // wait again.
 
@@ -56,6 +58,16 @@ func (tr *track) takesTurnsWith(served *track, by *NextDue, now Instant) bool {
 	}
 	sameWorkers := tr.kind == served.kind || by != nil && by.selects(tr)
 	return sameWorkers && (!tr.takes.AndNot(served.takes).Any() || !tr.lacksBucketOutside(served.takes, now))
+}
+
+// lacksBucketOutside reports whether the track's smallest work lacks tokens of a POOL bucket that is not in the mask.
+func (tr *track) lacksBucketOutside(mask limit.Mask, now Instant) bool {
+	for b := range tr.lane.buckets(now).Buckets(limit.PoolScope, tr.oneItem()) {
+		if b.Charge() > 0 && !mask.Has(&b) && !b.Gives(b.Charge(), tr.lane.leave(&b)) {
+			return true
+		}
+	}
+	return false
 }
 
 // noteUnserved starts or ends the flow's wait, after its queue states may have changed. A source that is notQueued although
