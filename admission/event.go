@@ -131,18 +131,9 @@ func (s *State) setYielding(l *lane, yielding bool) {
 	l.yielding = yielding
 }
 
-// reconfigurePool gives the pool its effective policy, and emits the events
-// that follow. previous is the policy that was just replaced, or nil if the policy has not changed.
-func (s *State) reconfigurePool(p *pool, previous *Policy) {
-	hadEvents, reported := p.events.Enabled(), p.reportedYields()
-	switch {
-	case p.configs != nil && s.featureLevel.has(editInSteps):
-		s.editPool(p)
-	case previous != nil && s.featureLevel.has(tenantPlans) && s.keepsPolicy(p, previous, policy.EqualButForPlans):
-		s.startRollout(p)
-	default:
-		s.configurePool(p)
-	}
+// emitReconfigured emits the events that follow from reconfigurePool. hadEvents and reported are whether the pool had
+// events before it, and the lanes that they had reported as yielding.
+func (s *State) emitReconfigured(p *pool, previous *Policy, hadEvents bool, reported []string) {
 	if !p.events.Enabled() {
 		return
 	}
