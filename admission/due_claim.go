@@ -7,21 +7,29 @@ import (
 
 // This file turns due jobs into claims during dispatch, singly or in batches, and caps each node's permits.
 
-// skipIfUnservable reports whether the flow's jobs must be skipped, and if so removes them from the fair queue for the
-// rest of this dispatch. They are skipped if no poll accepts them, or if the first is overdue and this log
-// entry has reached overdueLimit.
-func (d *dispatch) skipIfUnservable(f *flow) bool {
-	if d.accepted(f) && (d.deadLettered < overdueLimit || !d.s.due.overdue(f.firstJob())) {
-		return false
-	}
+// unservable reports whether no poll accepts the flow's jobs, or the first is overdue and this log entry has reached
+// overdueLimit.
+func (d *dispatch) unservable(f *flow) bool {
+	return !d.accepted(f) || (d.deadLettered >= overdueLimit && d.s.due.overdue(f.firstJob()))
+}
+
+// skip removes the flow's jobs from the fair queue for the rest of this dispatch.
+func (d *dispatch) skip(f *flow) {
 	d.s.fair.dequeue(f, fromJobs)
 	d.s.fair.updateTotals(f)
 	f.skipped = true
 	d.s.fair.markDirty(f)
-	return true
 }
 
-// skipSiblings is called after skipIfUnservable has skipped a flow. It applies the same test to the tenant's other
+func (d *dispatch) skipIfUnservable(f *flow) (skipped bool) {
+	skipped = d.unservable(f)
+	if skipped {
+		d.skip(f)
+	}
+	return skipped
+}
+
+// skipSiblings is called after an unservable flow was skipped. It applies the same test to the tenant's other
 // flows in the lane, which saves a dispatch pass for each.
 func (d *dispatch) skipSiblings(skipped *flow) {
 	for f := range skipped.tenant.flowsIn(skipped.lane) {

@@ -41,13 +41,8 @@ func (d *dispatch) overBudget(h *head) bool {
 	return h.polled && d.budget.claims >= visitLimit && d.pollFor(h.Flow) == nil
 }
 
-// deferIfReady defers a head to the next log entry by setting its backlog aside, and reports true. If the pool's
-// limits would refuse the head anyway, it does nothing and reports false.
-func (d *dispatch) deferIfReady(h head) bool {
-	d.s.examine(&h, &setAsides{}, &d.s.fair.sums, d.s.t)
-	if !h.ready() {
-		return false
-	}
+// setBacklogAside defers a head that fits the pool's limits, and the work behind it, to the next log entry.
+func (d *dispatch) setBacklogAside(h *head) {
 	f, t := h.Flow, h.Flow.tenant
 	if d.budget.deferred == nil {
 		d.budget.deferred = map[*tenant]int64{}
@@ -65,9 +60,8 @@ func (d *dispatch) deferIfReady(h head) bool {
 	h.deferred = queue - f.size(h.Source) + own
 	if h.deferred > 0 {
 		h.lease.Lacked, h.lease.Slots = h.keeps, h.slots
-		d.s.fair.passed.add(&h, d.s.t)
+		d.s.fair.passed.add(h, d.s.t)
 	}
-	return true
 }
 
 // cutPolls marks as ended early (poll.cut) the polls that would have claimed more of the flow's jobs, and returns

@@ -1,10 +1,6 @@
 package admission
 
-import (
-	"slices"
-
-	"github.com/admitd/admit/admission/internal/limit"
-)
+import "slices"
 
 // dispatch serves one pool's pending Acquires, waiters and polled jobs in a single order: lanes as in pool.order, within a
 // lane the tenants below their preferred_active before the others (see classKind), and within each of those
@@ -161,97 +157,6 @@ func (d *dispatch) serve(l *lane, place int, k classKind) bool {
 			i++
 		}
 	}
-}
-
-// serveHead grants a head or takes it out of its fair queue, and reports true because the state has changed. If the
-// head must keep waiting, serveHead records its set-asides, starts pacing those of them that it lacks (see
-// Bucket.Pace), and reports false.
-func (d *dispatch) serveHead(h *head) bool {
-	f := h.Flow
-	if h.polled && d.skipIfUnservable(f) {
-		d.skipSiblings(f)
-		return true
-	}
-	if d.parked >= parkLimit && h.jobs() && f.firstNeedsLine(d.s.t) { // every flow behind it may, too
-		return false
-	}
-	if d.requeueIfStale(h) {
-		return true
-	}
-	usage := h.usage
-	if h.polled && d.pollFilling(f) != nil {
-		h.usage.Role = limit.Rides
-	}
-	over := !h.aside && d.overBudget(h)
-	if over && d.deferIfReady(*h) {
-		return false
-	}
-	d.s.examine(h, &d.s.fair.passed, &d.s.fair.sums, d.s.t)
-	switch {
-	case h.misfit && d.parked < parkLimit:
-		d.park(f, h.Source)
-		return true
-	case h.stepsAside && d.steppedAside < stepAsideLimit && d.parked < parkLimit:
-		d.stepAside(h)
-		return true
-	case !h.ready() || h.aside || (h.jobs() && !h.polled) || d.carriesOver || over:
-	case !f.tenant.current():
-		if d.catchUp(f.tenant) {
-			return true
-		}
-	case h.jobs():
-		d.lastCall = nil
-		d.serveDue(f, &usage)
-		d.spend(&d.budget.claims, f)
-		d.fillSeat(h)
-		return true
-	case d.served < serveLimit:
-		d.serveWaiter(h.position)
-		d.spend(&d.budget.waiters, f)
-		return true
-	default:
-		d.carriesOver = true
-	}
-	if h.polled && h.lacks.Any() {
-		for _, q := range d.polls {
-			q.passed[f.lane.rank] = q.passed[f.lane.rank] || q.takes(f)
-		}
-	}
-	paced := h.lacks
-	if d.s.featureLevel.has(paceWhenReserved) {
-		paced = paced.And(h.keeps.Or(h.keepsBelow))
-	}
-	d.pool.buckets.Pace(paced, d.s.t)
-	d.s.fair.passed.add(h, d.s.t)
-	return false
-}
-
-// requeueIfStale checks whether a head still belongs in the fair queue. If not, it requeues the tenant and
-// reports true. That happens, for example, when a new poll lease sets the tenant's tokens or slots aside, or when
-// another grant has taken the head's lock or dedupe key.
-func (d *dispatch) requeueIfStale(h *head) bool {
-	f := h.Flow
-	if f.has(h.Source) && (!f.tenant.competesWithItself() || d.s.fair.stillHead(&h.headAt, &d.s.fair.sums)) {
-		return false
-	}
-	d.s.fair.requeueTenant(f.tenant)
-	d.reorderPending(f.tenant)
-	return true
-}
-
-// serveWaiter grants the first waiter at the position.
-func (d *dispatch) serveWaiter(at position) {
-	f := at.Flow
-	w := f.headWaiter(at.Source)
-	d.s.fair.dequeueAll(f)
-	d.served++
-	d.s.fair.notePassedOver(f)
-	d.s.fair.setTokensDue(f, at.Source, 0)
-	d.s.fair.endRepeatedWait(f)
-	w.work().useTicket()
-	result := d.s.endWait(w, Decision{})
-	d.s.recordGrant(d.s.grant(f, grantSpec{requestTerms: w.requestTerms}), w.requestID, w.digest, &result.Decision)
-	d.reorderPending(f.tenant)
 }
 
 // reorderPending reorders the tenant's pending queues after its tags or classes have changed.

@@ -207,8 +207,7 @@ func (d *dispatch) requeue(tenants ...*tenant) {
 			continue
 		}
 		done[t] = true
-		d.s.fair.requeueTenant(t)
-		d.reorderPending(t)
+		d.requeueNow(t)
 		if d.s.featureLevel.has(boundedWork) {
 			d.parked += max(t.wanting-freeVisits, 0)
 		}

@@ -97,7 +97,8 @@ func (d *level3Dispatch) serveHead(h *head) bool {
 		d.noteSkipped(h)
 		return true
 	}
-	if d.requeueIfStale(h) {
+	if d.stale(h) {
+		d.requeueNow(f.tenant)
 		return true
 	}
 	d.s.examine(h, &d.s.fair.passed, &d.s.fair.sums, d.s.t)
