@@ -23,6 +23,8 @@ var record = flag.String("record", "", "freeze the log entries in this `file`; s
 const (
 	// checkpointEvery is the number of commands between checkpoints. The middle and the last command have one too.
 	checkpointEvery = 100
+	// The large logs have more, so that some snapshots are taken between two steps of the same work.
+	largeCheckpointEvery = 7
 	// logsPerTest limits the logs from one table-driven test.
 	logsPerTest = 2
 	// upgradedLogs is about how many of the previous level's logs get an upgrade.
@@ -37,15 +39,20 @@ func TestRecordLogs(t *testing.T) {
 	latest := admission.LatestLevel()
 	sets := readRecordedSets(t, *record)
 	sets["upgrades"] = upgradeHalfway(t, latest-1, latest)
-	for _, set := range []string{"directed", "scenarios", "random", "node", "upgrades"} {
+	sets["large"] = largeLogs(t)
+	for _, set := range []string{"directed", "scenarios", "random", "node", "upgrades", "large"} {
 		var data, text []byte
+		every := checkpointEvery
+		if set == "large" {
+			every = largeCheckpointEvery
+		}
 		kept := map[string]int{}
 		for _, log := range sets[set] {
 			name := log.name
 			if kept[name] > 0 {
 				log.name = fmt.Sprintf("%s.%d", name, kept[name]+1)
 			}
-			checkpoints, level := computeCheckpoints(t, log)
+			checkpoints, level := computeCheckpoints(t, log, every)
 			if level != latest || kept[name] == logsPerTest {
 				continue
 			}
@@ -115,18 +122,7 @@ func upgradeHalfway(t *testing.T, from, to admission.FeatureLevel) (upgraded []f
 		if err != nil {
 			t.Fatal(err)
 		}
-		var ops [][]byte
-		for _, op := range append(entry.Ops, admission.Upgrade{Level: to}) {
-			encoded, err := AppendOp(nil, op)
-			if err != nil {
-				t.Fatal(err)
-			}
-			ops = append(ops, encoded)
-		}
-		*middle, err = EncodeCommand(stamp, ops, 0)
-		if err != nil {
-			t.Fatal(err)
-		}
+		*middle = encode(t, stamp, append(entry.Ops, admission.Upgrade{Level: to})...)
 		upgraded = append(upgraded, logs[i])
 	}
 	return upgraded
@@ -134,7 +130,7 @@ func upgradeHalfway(t *testing.T, from, to admission.FeatureLevel) (upgraded []f
 
 // computeCheckpoints replays a log, and returns its lines for SET.txt and its final feature level. The level is 0 for a
 // log that no leader writes: a unit test may pass the engine what the server or the decoder would refuse.
-func computeCheckpoints(t *testing.T, log frozenLog) (text []byte, level admission.FeatureLevel) {
+func computeCheckpoints(t *testing.T, log frozenLog, every int) (text []byte, level admission.FeatureLevel) {
 	t.Helper()
 	var d Digests
 	state, applied := admission.New(), 0
@@ -150,7 +146,7 @@ func computeCheckpoints(t *testing.T, log frozenLog) (text []byte, level admissi
 		results := state.Apply(entry)
 		d.Reset(d.After(state.FeatureLevel(), entry.Index, results, state.Ended()))
 		applied++
-		if applied%checkpointEvery != 0 && i != len(log.commands)/2 && i != len(log.commands)-1 {
+		if applied%every != 0 && i != len(log.commands)/2 && i != len(log.commands)-1 {
 			continue
 		}
 		var snapshot bytes.Buffer
