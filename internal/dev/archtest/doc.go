@@ -6,7 +6,9 @@
 //   - a log key is not a snake_case string literal (logkeys.go);
 //   - the engine, package admission, could behave differently on two replicas,
 //     because it uses a clock, a goroutine, a float, map order or a mutable
-//     package variable (purity*.go).
+//     package variable (purity*.go);
+//   - a constant changes that a released feature level's logs replay with, or a
+//     replay reaches code in one of the engine's read_ files (replay*.go).
 //
 // Nothing imports this package. The checks are ordinary functions, so that tests can
 // show each one failing, on fake packages and on the sources in testdata.

@@ -24,7 +24,7 @@ export bin here root version level format
 # frozen_files prints the release's files that exist.
 frozen_files() {
 	local pattern
-	for pattern in "$format" "raftstore/testdata/level$level-*" \
+	for pattern in "$format" "raftstore/testdata/level$level-*" "internal/dev/archtest/testdata/constants/level$level.txt" \
 		"internal/auth/tokens/testdata/tokens-$version.*" "cmd/admitd/internal/sidecar/testdata/permits-$version.*"; do
 		compgen -G "$pattern" || true
 	done
@@ -38,6 +38,7 @@ trap 'frozen_files | xargs -r rm -r' EXIT
 "$here/logs.sh"
 ADMIT_FREEZE_LEVEL=$level go test -count=1 -run "^TestFrozen(Release|Killed|Backup|File)/^(level$level|$version|testdata)" \
 	./raftstore ./raftstore/internal/format ./internal/auth/tokens ./cmd/admitd/internal/sidecar
+ADMIT_FREEZE_LEVEL=$level go test -count=1 -run '^TestFrozenConstants$' ./internal/dev/archtest
 trap - EXIT
 
 echo "Level $level is frozen. Read the listings among these files, and commit them all:"
