@@ -2,9 +2,6 @@ package failover
 
 import (
 	"context"
-	"path"
-	"slices"
-	"strings"
 	"sync"
 	"time"
 
@@ -14,13 +11,13 @@ import (
 
 // ReadFromServing returns dial options that send each read to a node whose health check passes, if addr lists several.
 // They are for callers of the generated stubs, whose calls no HealthChecker moves. A write needs none, since a node
-// forwards it even while it replays its log. A read waits for that replay.
-func ReadFromServing(addr string) []grpc.DialOption {
+// forwards it even while it replays its log. A read waits for that replay. isRead is given a full method name.
+func ReadFromServing(addr string, isRead func(method string) bool) []grpc.DialOption {
 	nodes := NodesOf(addr)
 	if nodes == nil || len(nodes.addrs) < 2 {
 		return nil
 	}
-	s := &servingNode{addrs: nodes.addrs}
+	s := &servingNode{addrs: nodes.addrs, isRead: isRead}
 	return []grpc.DialOption{
 		grpc.WithChainUnaryInterceptor(func(ctx context.Context, method string, req, resp any, cc *grpc.ClientConn, invoke grpc.UnaryInvoker, opts ...grpc.CallOption) error {
 			return invoke(s.route(ctx, cc, method), method, req, resp, cc, opts...)
@@ -33,7 +30,8 @@ func ReadFromServing(addr string) []grpc.DialOption {
 
 // servingNode remembers the result of a check for probeInterval, so that a list's pages share one.
 type servingNode struct {
-	addrs []string
+	addrs  []string
+	isRead func(method string) bool
 
 	mu sync.Mutex
 	// addr is "" if no node was serving. The read then goes where any call would, and reports that node's error.
@@ -42,7 +40,7 @@ type servingNode struct {
 }
 
 func (s *servingNode) route(ctx context.Context, cc *grpc.ClientConn, method string) context.Context {
-	if !isRead(method) || ctx.Value(pinnedKey{}) != nil {
+	if !s.isRead(method) || ctx.Value(pinnedKey{}) != nil {
 		return ctx
 	}
 	s.mu.Lock()
@@ -55,11 +53,6 @@ func (s *servingNode) route(ctx context.Context, cc *grpc.ClientConn, method str
 		return ctx
 	}
 	return context.WithValue(ctx, pinnedKey{}, pin{addr: s.addr})
-}
-
-func isRead(method string) bool {
-	return strings.HasPrefix(method, "/admit.v1.StatusService/") || (strings.HasPrefix(method, "/admit.") &&
-		slices.ContainsFunc([]string{"Get", "List", "Watch", "Backup"}, func(verb string) bool { return strings.HasPrefix(path.Base(method), verb) }))
 }
 
 // firstServing checks all nodes at once. It returns the first to report that it is serving, or "".

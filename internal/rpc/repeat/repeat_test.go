@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	ratelimitv3 "github.com/envoyproxy/go-control-plane/envoy/service/ratelimit/v3"
+	"google.golang.org/grpc/health/grpc_health_v1"
 	"google.golang.org/protobuf/proto"
 	"google.golang.org/protobuf/reflect/protoreflect"
 	"google.golang.org/protobuf/reflect/protoregistry"
@@ -49,7 +50,23 @@ func TestSafe(t *testing.T) {
 	}
 }
 
-// A new RPC fails this test until it is listed in Safe or here.
+func TestIsRead(t *testing.T) {
+	for method, want := range map[string]bool{
+		admitv1.StatusService_Explain_FullMethodName:    true,
+		admitv1.ClusterService_Backup_FullMethodName:    true,
+		admitv1.EventService_WatchEvents_FullMethodName: true,
+		admitv1.StatusService_DebugPool_FullMethodName:  false,
+		admitv1.PolicyService_Pause_FullMethodName:      false,
+		grpc_health_v1.Health_Check_FullMethodName:      false,
+		"/admit.v1.PolicyService/GetNothing":            false,
+	} {
+		if got := IsRead(method); got != want {
+			t.Errorf("%s: got %v", method, got)
+		}
+	}
+}
+
+// A new RPC fails this test until it is listed in isReadRequest, in Safe or here.
 func TestEveryRPCIsClassified(t *testing.T) {
 	unsafeWhenEmpty := []protoreflect.Name{
 		"Acquire", "NextDue", "ApplyPolicy", // need a request ID or a revision
@@ -77,7 +94,7 @@ func TestEveryRPCIsClassified(t *testing.T) {
 			t.Fatal(err)
 		}
 		if got := Safe(request.New().Interface()); got == slices.Contains(unsafeWhenEmpty, m.Name()) {
-			t.Errorf("%s: Safe = %v; list the RPC either in Safe or in unsafeWhenEmpty", m.FullName(), got)
+			t.Errorf("%s: Safe = %v; list a read in isReadRequest, and a write either in Safe or in unsafeWhenEmpty", m.FullName(), got)
 		}
 	}
 }

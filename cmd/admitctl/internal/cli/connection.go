@@ -13,6 +13,7 @@ import (
 	"github.com/admitd/admit/internal/auth/loopback"
 	"github.com/admitd/admit/internal/failover"
 	"github.com/admitd/admit/internal/input"
+	"github.com/admitd/admit/internal/rpc/repeat"
 )
 
 // connection holds the address and credentials for reaching a node.
@@ -51,7 +52,7 @@ func (c *connection) Dial(opts ...client.Option) (*client.Client, error) {
 	if err != nil {
 		return nil, err
 	}
-	opts = append(opts, client.WithDialOptions(failover.ReadFromServing(c.Addr)...))
+	opts = append(opts, client.WithDialOptions(failover.ReadFromServing(c.Addr, repeat.IsRead)...))
 	conn, err := client.Dial(c.Addr, append(security, opts...)...)
 	if err != nil {
 		return nil, fmt.Errorf("address %q: %w", c.Addr, err)
