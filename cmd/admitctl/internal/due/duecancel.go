@@ -8,7 +8,6 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/admitd/admit/client"
-	"github.com/admitd/admit/cmd/admitctl/internal/cli"
 	admitv1 "github.com/admitd/admit/proto/admit/v1"
 )
 
@@ -44,24 +43,19 @@ func (a *app) cancelOne(ctx context.Context, c *client.Client, s *selection) err
 }
 
 func (a *app) cancelAll(ctx context.Context, s *selection) error {
-	req := &admitv1.CancelEntriesRequest{
-		Pool: s.pool, Tenant: s.tenant, Category: s.category, Group: s.group, KeyPrefix: s.keyPrefix, DryRun: s.dryRun,
-	}
 	total := &admitv1.CancelEntriesResponse{}
-	progress, summary := s.words("cancelled")
-	err := a.inPages(ctx, &cli.ListFlags{}, progress, func(ctx context.Context, c *client.Client, _ int32) (int32, string, error) {
-		resp, err := c.DueWork().CancelEntries(ctx, req)
-		total.Cancelled, total.Claimed = total.Cancelled+resp.GetCancelled(), total.Claimed+resp.GetClaimed()
-		total.Examples, req.PageToken = addExamples(total.Examples, resp.GetExamples()), resp.GetNextPageToken()
-		return int32(total.Cancelled), req.PageToken, err
-	})
-	if err != nil {
-		return err
-	}
-	return a.Print(total, func(w io.Writer) {
-		fmt.Fprintf(w, "%d %s, of which workers have %d\n", total.GetCancelled(), summary, total.GetClaimed())
-		if len(total.GetExamples()) > 0 {
-			entryTable(w, total.GetExamples())
-		}
+	return a.actOnAll(ctx, s, bulkAction{
+		done: "cancelled", total: total, examples: &total.Examples,
+		call: func(ctx context.Context, c *client.Client, pageToken string) (selectionPage, int64, error) {
+			resp, err := c.DueWork().CancelEntries(ctx, &admitv1.CancelEntriesRequest{
+				Pool: s.pool, Tenant: s.tenant, Category: s.category, Group: s.group, KeyPrefix: s.keyPrefix, DryRun: s.dryRun, PageToken: pageToken,
+			})
+			total.Cancelled += resp.GetCancelled()
+			total.Claimed += resp.GetClaimed()
+			return resp, total.Cancelled, err
+		},
+		summary: func(done string) string {
+			return fmt.Sprintf("%d %s, of which workers have %d", total.Cancelled, done, total.Claimed)
+		},
 	})
 }

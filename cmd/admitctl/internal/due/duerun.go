@@ -8,7 +8,6 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/admitd/admit/client"
-	"github.com/admitd/admit/cmd/admitctl/internal/cli"
 	admitv1 "github.com/admitd/admit/proto/admit/v1"
 )
 
@@ -47,24 +46,16 @@ func (a *app) runOne(ctx context.Context, c *client.Client, s *selection) error 
 }
 
 func (a *app) runAll(ctx context.Context, s *selection) error {
-	req := &admitv1.RunEntriesNowRequest{
-		Pool: s.pool, Tenant: s.tenant, Category: s.category, Group: s.group, KeyPrefix: s.keyPrefix, DryRun: s.dryRun,
-	}
 	total := &admitv1.RunEntriesNowResponse{}
-	progress, summary := s.words("made due")
-	err := a.inPages(ctx, &cli.ListFlags{}, progress, func(ctx context.Context, c *client.Client, _ int32) (int32, string, error) {
-		resp, err := c.DueWork().RunEntriesNow(ctx, req)
-		total.MadeDue += resp.GetMadeDue()
-		total.Examples, req.PageToken = addExamples(total.Examples, resp.GetExamples()), resp.GetNextPageToken()
-		return int32(total.MadeDue), req.PageToken, err
-	})
-	if err != nil {
-		return err
-	}
-	return a.Print(total, func(w io.Writer) {
-		fmt.Fprintf(w, "%d %s\n", total.GetMadeDue(), summary)
-		if len(total.GetExamples()) > 0 {
-			entryTable(w, total.GetExamples())
-		}
+	return a.actOnAll(ctx, s, bulkAction{
+		done: "made due", total: total, examples: &total.Examples,
+		call: func(ctx context.Context, c *client.Client, pageToken string) (selectionPage, int64, error) {
+			resp, err := c.DueWork().RunEntriesNow(ctx, &admitv1.RunEntriesNowRequest{
+				Pool: s.pool, Tenant: s.tenant, Category: s.category, Group: s.group, KeyPrefix: s.keyPrefix, DryRun: s.dryRun, PageToken: pageToken,
+			})
+			total.MadeDue += resp.GetMadeDue()
+			return resp, total.MadeDue, err
+		},
+		summary: func(done string) string { return fmt.Sprintf("%d %s", total.MadeDue, done) },
 	})
 }

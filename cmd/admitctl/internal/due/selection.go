@@ -2,8 +2,11 @@ package due
 
 import (
 	"context"
+	"fmt"
+	"io"
 
 	"github.com/spf13/cobra"
+	"google.golang.org/protobuf/proto"
 
 	"github.com/admitd/admit/client"
 	"github.com/admitd/admit/cmd/admitctl/internal/cli"
@@ -64,15 +67,48 @@ func (s *selection) check(cmd *cobra.Command) error {
 	return nil
 }
 
-// words returns what the progress bar and the summary say of the selected jobs, given a participle such as "cancelled".
-func (s *selection) words(done string) (progress, summary string) {
-	if s.dryRun {
-		return "found", "would be " + done
-	}
-	return done, done
+// selectionPage is the response to a call that acts on one page of the selected jobs.
+type selectionPage interface {
+	GetExamples() []*admitv1.Entry
+	GetNextPageToken() string
 }
 
-// addExamples appends a page's examples, up to shownExamples in all.
-func addExamples(shown, page []*admitv1.Entry) []*admitv1.Entry {
-	return append(shown, page[:min(len(page), shownExamples-len(shown))]...)
+// bulkAction is what a command does for --all.
+type bulkAction struct {
+	// done describes the jobs afterwards, such as "cancelled".
+	done string
+	// call acts on one page, and adds its counts to total. It also returns the number of jobs so far.
+	call func(ctx context.Context, c *client.Client, pageToken string) (selectionPage, int64, error)
+	// total is printed as JSON or YAML, and examples points to its field of that name.
+	total    proto.Message
+	examples *[]*admitv1.Entry
+	// summary returns the first line of the text output. It is given done, reworded for a dry run.
+	summary func(done string) string
+}
+
+// actOnAll applies action to every page of s, and prints the total with the first few jobs.
+func (a *app) actOnAll(ctx context.Context, s *selection, action bulkAction) error {
+	progress, done := action.done, action.done
+	if s.dryRun {
+		progress, done = "found", "would be "+done
+	}
+	var examples []*admitv1.Entry
+	var pageToken string
+	err := a.inPages(ctx, &cli.ListFlags{}, progress, func(ctx context.Context, c *client.Client, _ int32) (int32, string, error) {
+		page, count, err := action.call(ctx, c, pageToken)
+		examples = append(examples, page.GetExamples()...)
+		examples = examples[:min(len(examples), shownExamples)]
+		pageToken = page.GetNextPageToken()
+		return int32(count), pageToken, err
+	})
+	if err != nil {
+		return err
+	}
+	*action.examples = examples
+	return a.Print(action.total, func(w io.Writer) {
+		fmt.Fprintln(w, action.summary(done))
+		if len(examples) > 0 {
+			entryTable(w, examples)
+		}
+	})
 }
