@@ -30,6 +30,8 @@ func Lint(name string, data []byte) ([]Problem, error) {
 		l.shares()
 		l.envoy()
 		l.protect()
+		l.budgets()
+		l.batches()
 	})
 }
 

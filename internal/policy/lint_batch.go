@@ -13,14 +13,12 @@ import (
 )
 
 // This file finds bucket settings that reduce a batch lane's throughput. A batch is cut to the tokens that each COST
-// bucket has at that moment, and does not wait for more. The findings are suggestions and not warnings, because a
-// warning fails lint, and policies that passed it in the last release must still pass. lint_batch_test.go measures each
-// mistake and its fix.
+// bucket has at that moment, and does not wait for more. lint_batch_test.go measures each mistake and its fix.
 
 func hasBatches(lane admission.LanePolicy) bool { return lane.Batch.Size > 0 }
 
-// suggestBatches makes at most one suggestion for each bucket that charges a batch lane.
-func (l *linter) suggestBatches() {
+// batches reports at most one warning for each bucket that charges a batch lane.
+func (l *linter) batches() {
 	for i, b := range l.pool.Buckets {
 		for rank, lane := range l.pool.Lanes {
 			if !hasBatches(lane) || !l.charges(b, l.pool.Lanes[rank:rank+1]) {
@@ -126,7 +124,7 @@ func (l *linter) tinyBatches(at string, b admission.BucketPolicy, rank int) (fie
 	return "", ""
 }
 
-// maxSuggestedPeriod suppresses the suggestion for rates that are too low to fill a batch in any useful time.
+// maxSuggestedPeriod suppresses the warning for rates that are too low to fill a batch in any useful time.
 const maxSuggestedPeriod = 30 * 24 * time.Hour
 
 // bucketSetting is a TENANT bucket with the defaults, a plan or an override applied. at is the path of the field that

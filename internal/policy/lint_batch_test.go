@@ -140,9 +140,9 @@ func TestEachBatchMistakeIsFoundAndItsFixIsFaster(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			warnings, got := remarks(t, c.wrong.file())
-			if len(warnings) > 0 || len(got) != 1 || got[0].Field != "pools[0]."+c.field || !strings.Contains(got[0].Message, c.fix) {
-				t.Errorf("got the warnings %v and the suggestions %v", warnings, got)
+			got, suggestions := remarks(t, c.wrong.file())
+			if len(suggestions) > 0 || len(got) != 1 || got[0].Field != "pools[0]."+c.field || !strings.Contains(got[0].Message, c.fix) {
+				t.Errorf("got the warnings %v and the suggestions %v", got, suggestions)
 			}
 			if warnings, got := remarks(t, c.fixed.file()); len(warnings)+len(got) > 0 {
 				t.Errorf("after the fix, got %v and %v", warnings, got)
@@ -156,12 +156,12 @@ func TestEachBatchMistakeIsFoundAndItsFixIsFaster(t *testing.T) {
 	}
 }
 
-func TestSuggestionsForLargeLimits(t *testing.T) {
+func TestWarningsForLargeLimits(t *testing.T) {
 	for buckets, want := range map[string]string{
 		tenCalls + ", {name: emails, scope: TENANT, capacity: 50000, refill: 50000, period: 24h}": "period: 24h and no refill, and set this capacity to 50000",
 		"{name: provider, scope: POOL, capacity: 1000, refill: 1000, period: 1m}":                 "set charge: PERMIT",
 	} {
-		if _, got := remarks(t, campaign{buckets: buckets}.file()); len(got) != 1 || !strings.Contains(got[0].Message, want) {
+		if got, _ := remarks(t, campaign{buckets: buckets}.file()); len(got) != 1 || !strings.Contains(got[0].Message, want) {
 			t.Errorf("%s: got %v, want %q", buckets, got, want)
 		}
 	}

@@ -36,9 +36,8 @@ func budgetWarnings(pool *admitv1.Pool, t *admitv1.Tenant, inCurrency func(bucke
 // BelowOneCent reports whether a budget in millionths is so small that it was probably meant in currency units.
 func BelowOneCent(n int64) bool { return 0 < n && n < oneCent }
 
-// suggestBudgets reports budget warnings for the plans and overrides. They are only suggestions, because a warning
-// fails lint, and policies that passed it in the last release must still pass.
-func (l *linter) suggestBudgets() {
+// budgets reports the budget warnings of the plans and overrides.
+func (l *linter) budgets() {
 	check := func(at string, t *admitv1.Tenant) {
 		inCurrency := func(name string) bool { return l.written(l.at + at + ".buckets[" + name + "].money") }
 		for _, warning := range budgetWarnings(l.stated, t, inCurrency) {

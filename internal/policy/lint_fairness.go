@@ -15,12 +15,10 @@ const (
 	minProtectedSlots = 4
 )
 
-// Suggest returns settings that could improve the pools of a valid policy. Unlike Lint's
-// warnings, suggestions fail no check. For an invalid policy it returns the same error as Load.
+// Suggest returns fairness settings that could improve the pools of a valid policy. Whether they help depends on the
+// workload, so unlike Lint's warnings they fail no check. For an invalid policy it returns the same error as Load.
 func Suggest(name string, data []byte) ([]Problem, error) {
 	return inspect(name, data, func(l *linter) {
-		l.suggestBudgets()
-		l.suggestBatches()
 		// Skip pools with batches. Batched jobs have no costs and wait in the fair queue, so they need neither
 		// another fairness unit nor fairness.protect.
 		if l.stated.GetFairness() == nil && !slices.ContainsFunc(l.pool.Lanes, hasBatches) {

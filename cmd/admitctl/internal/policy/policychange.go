@@ -242,13 +242,13 @@ func (a *app) policyLintCommand() *cobra.Command {
 		Use:   "lint FILE...",
 		Short: "Check policy files for likely mistakes, offline",
 		Long: `Check valid policy files for likely mistakes, such as a lower lane that leaves
-no capacity for higher ones, entitlements that exceed capacity, or an
-unreachable threshold. Works offline. Exits with 1 if there are warnings.
+no capacity for higher ones, entitlements that exceed capacity, an unreachable
+threshold, a mistyped budget, or a bucket that cuts batches into small ones.
+Works offline. Exits with 1 if there are warnings.
 
-Suggestions go to stderr, and do not change the exit code. They cover buckets
-that cut a lane's batches into small ones, budgets that look mistyped, and
-settings for a pool without "fairness". To keep the default, state
-"fairness: {unit: GRANT}".`,
+For a pool without "fairness", it also suggests settings that suit some
+workloads. Suggestions go to stderr, and do not change the exit code. To keep
+the default, state "fairness: {unit: GRANT}".`,
 		Example: "  admitctl policy lint policy.yaml",
 		Args:    cobra.MinimumNArgs(1),
 		RunE: a.Does(func(_ context.Context, _ *cobra.Command, args []string) error {
