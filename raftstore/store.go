@@ -61,7 +61,7 @@ type Store struct {
 	transfers transfers
 	// changing is a semaphore held during a membership change, a leadership transfer or an upgrade.
 	changing chan struct{}
-	// savingBackup is held by saveRollbackBackup, which writes to a fixed temporary file.
+	// savingBackup is held by saveRollbackBackup, which removes the temporary files of earlier attempts.
 	savingBackup sync.Mutex
 	confirms     confirms
 	// grown signals snapshotLoop to take a snapshot.

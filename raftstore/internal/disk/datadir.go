@@ -12,6 +12,7 @@ import (
 	"strings"
 	"syscall"
 
+	"github.com/admitd/admit/internal/atomicfile"
 	"github.com/admitd/admit/raftstore/internal/format"
 )
 
@@ -145,22 +146,11 @@ func WriteIdentity(dir string, id Identity) error {
 // replaceFile replaces a file atomically and durably.
 func replaceFile(dir, name string, b []byte) error {
 	path := filepath.Join(dir, name)
-	if err := writeSynced(path+TmpSuffix, b); err != nil {
+	atomicfile.RemoveLeftovers(path)
+	return atomicfile.Write(path, func(f *os.File) error {
+		_, err := f.Write(b)
 		return err
-	}
-	if err := os.Rename(path+TmpSuffix, path); err != nil {
-		return err
-	}
-	return syncDir(dir)
-}
-
-func writeSynced(path string, b []byte) error {
-	f, err := os.OpenFile(path, os.O_RDWR|os.O_CREATE|os.O_TRUNC, fileMode)
-	if err != nil {
-		return err
-	}
-	_, err = f.Write(b)
-	return errors.Join(err, f.Sync(), f.Close())
+	})
 }
 
 // makeDir creates dir and its missing parents, durably.

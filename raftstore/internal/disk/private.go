@@ -18,9 +18,7 @@ const (
 // restrictDataDir restricts dir and the node's files listed below. It leaves other files alone.
 func restrictDataDir(dir string) error {
 	err := restrict(dir)
-	for _, name := range []string{
-		lockFile, IdentityFile, IdentityFile + TmpSuffix, LogEndFile, LogEndFile + TmpSuffix, DigestFile, WALDir, SnapshotsDir,
-	} {
+	for _, name := range []string{lockFile, IdentityFile, LogEndFile, DigestFile, WALDir, SnapshotsDir} {
 		err = errors.Join(err, restrictTree(filepath.Join(dir, name)))
 	}
 	return err

@@ -53,7 +53,7 @@ func Seed(dir string, id Identity, index uint64, snapshot func(io.Writer) error)
 		err = WriteIdentity(dir, id)
 	}
 	if err != nil {
-		for _, name := range []string{IdentityFile, IdentityFile + TmpSuffix, LogEndFile, LogEndFile + TmpSuffix, WALDir, SnapshotsDir} {
+		for _, name := range []string{IdentityFile, LogEndFile, WALDir, SnapshotsDir} {
 			err = errors.Join(err, os.RemoveAll(filepath.Join(dir, name)))
 		}
 	}

@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"os"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -55,8 +56,8 @@ func (a *app) backup(ctx context.Context, req *admitv1.BackupRequest, path strin
 		}
 	}
 	var summary *admitv1.BackupSummary
-	err = replaceFile(path, func(w io.Writer) (err error) {
-		summary, err = a.download(ctx, c.Cluster(), req, w)
+	err = replaceFile(path, func(f *os.File) (err error) {
+		summary, err = a.download(ctx, c.Cluster(), req, f)
 		return err
 	})
 	if err != nil {

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io"
 	"io/fs"
 	"os"
 	"syscall"
@@ -34,13 +33,13 @@ func (a *app) editTokens(ctx context.Context, file string, create bool, edit fun
 	if err != nil {
 		return nil, err
 	}
-	err = replaceFile(file, func(w io.Writer) error {
+	err = replaceFile(file, func(tmp *os.File) error {
 		// A node that runs as another user must still be able to read the file.
-		tmp, owner := w.(*os.File), info.Sys().(*syscall.Stat_t)
+		owner := info.Sys().(*syscall.Stat_t)
 		if err := errors.Join(tmp.Chown(int(owner.Uid), int(owner.Gid)), tmp.Chmod(info.Mode().Perm())); err != nil {
 			return fmt.Errorf("cannot keep the owner and mode of %s; run this as its owner or root: %w", file, err)
 		}
-		_, err := io.WriteString(tmp, text)
+		_, err := tmp.WriteString(text)
 		return err
 	})
 	return set, err

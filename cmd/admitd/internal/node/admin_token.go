@@ -8,6 +8,7 @@ import (
 	"os"
 	"path/filepath"
 
+	"github.com/admitd/admit/internal/atomicfile"
 	"github.com/admitd/admit/internal/auth/tokens"
 	"github.com/admitd/admit/internal/input"
 )
@@ -69,15 +70,8 @@ func (n *Node) loadAdminToken(context.Context) error {
 
 // writePrivateFile creates a file with mode 0600. After a crash, the file is either whole or missing.
 func writePrivateFile(path, text string) error {
-	f, err := os.CreateTemp(filepath.Dir(path), filepath.Base(path)+".*.tmp")
-	if err != nil {
+	return atomicfile.Write(path, func(f *os.File) error {
+		_, err := f.WriteString(text)
 		return err
-	}
-	defer os.Remove(f.Name())
-	_, err = f.WriteString(text)
-	err = errors.Join(err, f.Sync(), f.Close())
-	if err != nil {
-		return err
-	}
-	return os.Rename(f.Name(), path)
+	})
 }

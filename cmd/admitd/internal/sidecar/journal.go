@@ -165,7 +165,8 @@ func (j *journal) replay(line []byte) bool {
 	return true
 }
 
-// compact atomically replaces the file with one that has only the live records.
+// compact atomically replaces the file with one that has only the live records. It does not use atomicfile, which
+// would flush to disk under the table's lock and close the file that the journal goes on appending to.
 func (j *journal) compact() error {
 	temp := j.path() + ".tmp"
 	_ = os.Remove(temp) // left by a crash; O_EXCL reports a failure

@@ -18,6 +18,8 @@ import (
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
+
+	"github.com/admitd/admit/internal/atomicfile"
 )
 
 // A file is named admit-CLUSTER-TIME.backup, so that a cluster's files sort by time.
@@ -183,26 +185,23 @@ func (s *Scheduler) list(now time.Time) (taken []time.Time, err error) {
 
 // write atomically and durably writes a backup to path.
 func (s *Scheduler) write(ctx context.Context, path string) error {
-	// The temporary name is fixed, so that the next backup overwrites a file left by a crash.
-	tmp, err := os.OpenFile(filepath.Join(s.cfg.Dir, "."+s.source.NodeID()+".tmp"), os.O_WRONLY|os.O_CREATE|os.O_TRUNC, 0o600)
-	if err != nil {
+	// Nodes can share the backup directory. Each has its own temporary directory, so that it can remove what a crash
+	// left without disturbing another node's backup.
+	tempDir := filepath.Join(s.cfg.Dir, "."+s.source.NodeID()+".partial")
+	_ = os.RemoveAll(tempDir) // Mkdir reports a failure
+	if err := os.Mkdir(tempDir, 0o700); err != nil {
 		return err
 	}
-	defer os.Remove(tmp.Name())
-	if err := errors.Join(s.source.WriteBackup(ctx, tmp), tmp.Sync(), tmp.Close()); err != nil {
-		return err
-	}
-	// Verify before the rename. Damaged backups are never deleted, so storage that corrupts every file would
-	// otherwise fill up.
-	if err := verify(ctx, tmp.Name()); err != nil {
-		return fmt.Errorf("read the backup back: %w", err)
-	}
-	if err := os.Rename(tmp.Name(), path); err != nil {
-		return err
-	}
-	dir, err := os.Open(s.cfg.Dir)
-	if err != nil {
-		return err
-	}
-	return errors.Join(dir.Sync(), dir.Close())
+	defer os.RemoveAll(tempDir)
+	return atomicfile.WriteVia(tempDir, path, func(f *os.File) error {
+		if err := errors.Join(s.source.WriteBackup(ctx, f), f.Sync()); err != nil {
+			return err
+		}
+		// Verify before the rename. Damaged backups are never deleted, so storage that corrupts every file would
+		// otherwise fill up.
+		if err := verify(ctx, f.Name()); err != nil {
+			return fmt.Errorf("read the backup back: %w", err)
+		}
+		return nil
+	})
 }

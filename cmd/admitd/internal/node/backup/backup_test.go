@@ -8,6 +8,7 @@ import (
 	"log/slog"
 	"math"
 	"os"
+	"path/filepath"
 	"slices"
 	"sync/atomic"
 	"testing"
@@ -42,6 +43,21 @@ func (s *source) WriteBackup(_ context.Context, w io.Writer) error {
 	}
 	_, err := w.Write(append([]byte("state"), sum[:]...))
 	return errors.Join(err, s.err)
+}
+
+func TestABackupRemovesOnlyItsOwnNodesLeftovers(t *testing.T) {
+	dir := t.TempDir()
+	for _, name := range []string{".node.partial", ".other.partial"} {
+		err := errors.Join(os.Mkdir(filepath.Join(dir, name), 0o700), os.WriteFile(filepath.Join(dir, name, "half"), nil, 0o600))
+		if err != nil {
+			t.Fatal(err)
+		}
+	}
+	_, err := New(Config{dir, time.Hour, 2}, &source{cluster: "a"}, slog.New(slog.DiscardHandler)).step(t.Context(), time.Now())
+	left, _ := filepath.Glob(filepath.Join(dir, ".*", "*"))
+	if want := []string{filepath.Join(dir, ".other.partial", "half")}; err != nil || !slices.Equal(left, want) {
+		t.Errorf("got %q, %v; want %q", left, err, want)
+	}
 }
 
 func TestScheduleAndRetention(t *testing.T) {
