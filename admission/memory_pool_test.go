@@ -57,3 +57,23 @@ func TestOnePoolsRowsDoNotCrowdAnothers(t *testing.T) {
 		t.Errorf("20 expired permits left only %d bytes of events and %d of usage: %+v", events, usage, s.Memory())
 	}
 }
+
+func TestATenantsBacklogCountsInAllPools(t *testing.T) {
+	accepted := func(pools ...string) int {
+		s := tellWithNoisyPool(t, PoolPolicy{}, PoolPolicy{})
+		s.do(SetMemoryBudget{testBudget / 4})
+		return len(pools) * s.untilRefused(func(id string) bool {
+			for _, pool := range pools {
+				if s.do(&Schedule{Pool: pool, Jobs: []JobSpec{{Tenant: "acme", Key: id}}})[0].(*ScheduleResult).Jobs[0].Status != Scheduled {
+					return false
+				}
+			}
+			return true
+		})
+	}
+	inOne := accepted("p")
+	want(t, "jobs in the other pool alone", accepted("noisy"), inOne)
+	if inBoth := accepted("p", "noisy"); inBoth > inOne || inBoth < inOne*9/10 {
+		t.Errorf("two pools accepted %d of the tenant's jobs, want about the %d that one accepts", inBoth, inOne)
+	}
+}

@@ -142,6 +142,39 @@ func TestLowerLanesAreRefusedFirst(t *testing.T) {
 	}
 }
 
+// A job that is scheduled again replaces itself. But with a group, route, lock or key of its own, it needs a new queue.
+func TestAFullBacklogCannotGrowByMovingItsJobs(t *testing.T) {
+	for field, set := range map[string]func(spec *JobSpec, to string){
+		"group": func(spec *JobSpec, to string) { spec.Group = to },
+		"route": func(spec *JobSpec, to string) { spec.Route = to },
+		"lock":  func(spec *JobSpec, to string) { spec.LockKey = to },
+		"keys":  func(spec *JobSpec, to string) { spec.Keys = NewKeys(map[string]string{"user": to}) },
+	} {
+		t.Run(field, func(t *testing.T) {
+			const budget = testBudget / 4
+			s := tellWithBudget(t)
+			s.do(SetMemoryBudget{budget})
+			schedule := func(key, to string) ScheduledJob {
+				spec := JobSpec{Tenant: "acme", Key: key, Category: "user"}
+				set(&spec, to)
+				return s.plan(spec)[0]
+			}
+			var jobs []string
+			accepted := s.untilRefused(func(id string) bool {
+				jobs = append(jobs, id)
+				return schedule(id, "same").Status == Scheduled
+			})
+			want(t, "the error for a job that stays in its queue", schedule(jobs[0], "same").Err, nil)
+			for i, key := range jobs[:accepted] {
+				schedule(key, fmt.Sprintf("%04d", i))
+			}
+			if used := s.Memory().Used; used > budget/2 {
+				t.Errorf("the backlog grew to %d bytes of a budget of %d", used, budget)
+			}
+		})
+	}
+}
+
 // The producer refills the backlog, every job fails nine times, and each run takes a permit with a new key.
 func TestAFullBacklogDrains(t *testing.T) {
 	s := tellWithBudget(t)
@@ -246,6 +279,27 @@ func TestNewNamesCannotDisplaceTenants(t *testing.T) {
 	if n := s.untilRefused(s.schedules("old", "")); n < 400 {
 		t.Errorf("a tenant that exists could schedule only %d jobs", n)
 	}
+}
+
+func TestOverridesCanBeReplacedWhenNoNewOnesFit(t *testing.T) {
+	s := tellWithBudget(t)
+	s.do(SetMemoryBudget{testBudget / 4})
+	put := func(weight int64, tenants ...string) *Error {
+		op := &PutTenants{Pool: "p"}
+		for _, id := range tenants {
+			op.Rows = append(op.Rows, TenantPut{Tenant: TenantPolicy{ID: id, Weight: weight}})
+		}
+		return s.do(op)[0].(*PutTenantsResult).Err
+	}
+	old := []string{"a", "b", "c", "d"}
+	want(t, "the error for the first overrides", put(2, old...), nil)
+	var refusal *Error
+	s.untilRefused(func(id string) bool {
+		refusal = put(2, id)
+		return refusal == nil
+	})
+	want(t, refusal.Message+": is about memory", strings.Contains(refusal.Message, "short of memory"), true)
+	want(t, "the error for new weights", put(3, old...), nil)
 }
 
 // After an upgrade, or when a smaller node joins, the state can be far above the budget.

@@ -283,3 +283,22 @@ func TestATenantIsForgottenOnceItsWindowHasAnEnd(t *testing.T) {
 	}
 	want(t, "tenants", s.pool().tenants.Len(), 0)
 }
+
+// A full table accepts a tenth more from holders below an equal share. The values of all Takes count as one holder.
+func TestATakeOfSeveralKeysKeepsToAnEqualShare(t *testing.T) {
+	s := tell(t, PoolPolicy{
+		Buckets: []BucketPolicy{{Name: "user", Scope: ScopeKey, Key: "user", Capacity: 1, Refill: 1, Period: time.Hour}}, Limits: LimitsPolicy{Keys: 100},
+	})
+	for i := range 100 { // with 19 tenants and the Takes, an equal share is 5
+		s.acquire(&Acquire{Pool: "p", Tenant: fmt.Sprint(i % 19), Cost: 1, RateOnly: true, Keys: NewKeys(map[string]string{"user": fmt.Sprint(i)})})
+	}
+	refused := func(newKeys int) bool {
+		op := &Take{Pool: "p"}
+		for i := range newKeys {
+			op.Parts = append(op.Parts, TakePart{Buckets: []string{"user"}, Key: fmt.Sprint(newKeys, "/", i), Tokens: 1})
+		}
+		return s.do(op)[0].(*TakeResult).Refused
+	}
+	want(t, "a Take of 6 new keys is refused", refused(6), true)
+	want(t, "a Take of 5 new keys is refused", refused(5), false)
+}
