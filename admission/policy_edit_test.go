@@ -299,6 +299,40 @@ func TestALargeKeyBucketIsLoweredWithoutARewrite(t *testing.T) {
 	want(t, "refunds with a fraction after the edit", fractions(), 0)
 }
 
+func TestRaisingLeaveTokensDeadLettersJobsThatNoLongerFit(t *testing.T) {
+	leaving := func(tokens int64) PoolPolicy {
+		return PoolPolicy{Buckets: perSecond(ScopePool, 10), Lanes: []LanePolicy{{Name: "high"}, {Name: "low", LeaveTokens: map[string]int64{"rate": tokens}}}}
+	}
+	s := tell(t, leaving(1))
+	s.plan(JobSpec{Tenant: "a", Key: "large", Relative: true, Cost: 6}, JobSpec{Tenant: "a", Key: "fits", Relative: true, Cost: 5})
+	s.quick = true // so that a failure names the job
+	s.put(leaving(5))
+	s.finishSteps()
+	large, _ := s.GetJob("p", "a", "large")
+	want(t, "the large job is a dead letter", large.Dead, true)
+	s.claims("fits")
+	check(t, s.State)
+}
+
+// The sweep that an edit starts would wake the value too, but only when it has passed the other tenant's backlog.
+func TestARaisedSharedLimitAppliesBeforeTheSweepEnds(t *testing.T) {
+	s := tell(t, PoolPolicy{Buckets: []BucketPolicy{hostBucket(1)}})
+	s.quick = true
+	var backlog []JobSpec
+	for i := range 3 * sweepStep {
+		backlog = append(backlog, in(time.Hour, "a", fmt.Sprint(i)))
+	}
+	for part := range slices.Chunk(backlog, 1000) {
+		s.plan(part...)
+	}
+	s.planPages("b", "x", 3)
+	s.claims("x/0")
+	s.claims("")
+	s.put(PoolPolicy{Buckets: []BucketPolicy{hostBucket(2)}})
+	s.claims("x/1")
+	want(t, "the sweep is running", s.pool().sweep.Running, true)
+}
+
 // A restore finds all oversized jobs at once, and the sweep only in steps. Both must dead-letter them in the same order.
 func TestARestoreAmidTheStepsOfAPoolBucketsEditGoesOnAlike(t *testing.T) {
 	s, p := tell(t, editedPool()), editedPool()
