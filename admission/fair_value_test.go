@@ -281,3 +281,70 @@ func TestWaitersThatChangeTrackGiveUpTheirTickets(t *testing.T) {
 	s.wait(2 * time.Second)
 	want(t, "waiters left", s.pool().waiting, 0)
 }
+
+// lineUp takes the only token of host "x", and puts ten jobs of each tenant into the host's line, in this order.
+func (s *story) lineUp(tenants ...string) {
+	s.Helper()
+	s.fetch("earlier", "x", 0)
+	for _, tenant := range tenants {
+		s.planPages(tenant, "x", 10)
+		s.claims("")
+	}
+}
+
+// crawlFor polls once as a worker of one tenant, and returns the number of claims.
+func (s *story) crawlFor(tenant string) int {
+	s.Helper()
+	claims := s.do(&NextDue{Pool: "p", Tenant: tenant, MaxItems: 10})[0].(*NextDueResult).Claims
+	for _, c := range claims {
+		s.release(c.Permit.Token)
+	}
+	return len(claims)
+}
+
+// A paused tenant's ticket holds no tokens, so the tenant pays for its turn only when it uses the ticket.
+func TestATicketWithoutAHoldCostsATurnAtTheGrant(t *testing.T) {
+	s := tell(t, PoolPolicy{Buckets: []BucketPolicy{hostBucket(1)}})
+	s.lineUp("a", "b")
+	s.do(Pause{Pool: "p", Kind: TargetTenant, Name: "a"})
+	s.wait(hostGap)
+	want(t, "claims during the pause", s.crawlFor("a"), 0)
+	s.do(Pause{Pool: "p", Kind: TargetTenant, Name: "a", Resume: true})
+	s.wait(hostGap)
+	want(t, "claims after the pause", s.crawlFor("a"), 1)
+	want(t, "the next turns", s.crawl(4), "baba")
+}
+
+// While the only slot is taken, a, b and c get a ticket for the same token, one after the other. Then b takes the token.
+// So a has had its turn, but c never had a chance.
+func TestOnlyALaterTicketGetsItsTurnBack(t *testing.T) {
+	s := tell(t, PoolPolicy{MaxActive: 1, Buckets: []BucketPolicy{hostBucket(1)}})
+	s.lineUp("a", "b", "c")
+	running := s.acquire(&Acquire{Pool: "p", Tenant: "d", Cost: 1, Keys: onHost("y")}).Permit
+	for range 3 {
+		s.wait(hostGap)
+		want(t, "claims without a slot", s.crawlFor("b"), 0)
+	}
+	s.release(running.Token)
+	want(t, "claims with a slot", s.crawlFor("b"), 1)
+	want(t, "the next turns", s.crawl(3), "cab")
+}
+
+func TestMissedWorkKeepsNoSlotWhileAHigherLaneWaitsForItsValue(t *testing.T) {
+	s := tell(t, PoolPolicy{
+		Lanes: []LanePolicy{{Name: "urgent"}, {Name: "bulk"}}, Categories: map[string]string{"urgent": "urgent"},
+		Buckets: []BucketPolicy{hostBucket(1)}, Overrides: []TenantPolicy{{ID: "a", MaxActive: 1}},
+	})
+	on := func(host string, wait time.Duration) Decision {
+		return s.acquire(&Acquire{Pool: "p", Tenant: "a", Cost: 1, Keys: onHost(host), MaxWait: wait})
+	}
+	s.fetch("b", "x", 0)
+	on("x", time.Minute)
+	s.fetch("b", "x", time.Minute)
+	running := on("y", 0).Permit
+	s.wait(hostGap) // a is at its cap, so b takes the token
+	s.release(running.Token)
+	want(t, "later work is shed while the slot is kept", on("z", 0).Shed != nil, true)
+	s.acquire(&Acquire{Pool: "p", Tenant: "b", Category: "urgent", Cost: 1, Keys: onHost("x"), MaxWait: time.Minute})
+	want(t, "the shed once urgent work waits for the value", on("z", 0).Shed, nil)
+}
