@@ -128,7 +128,7 @@ func (c *limitCheck) checkTables(a *pendingAcquire) {
 		return // it would not be queued
 	}
 	all := l.memoryLimit("limits.waiting", ScopePool, limits.Waiting, c.pool.waiting)
-	c.consult(onlyIf(all.full(), QueueFull), all, logtime.Never)
+	c.consult(onlyIf(l.fullFor(t.waiting, c.pool.waiting, limits.Waiting, &c.pool.mostWaiting), QueueFull), all, logtime.Never)
 	own := l.memoryLimit("limits.waiting_per_tenant", ScopeTenant, limits.WaitingPerTenant, t.waiting)
 	c.consult(onlyIf(own.full(), QueueFull), own, logtime.Never)
 }

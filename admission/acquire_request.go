@@ -124,7 +124,7 @@ func (s *State) RequestIDWindow(at Instant, pool string) time.Duration {
 func (s *State) forgetOld(p *pool) {
 	p.seen.Expire(s.t, forgetBatch)
 	if s.featureLevel.has(evictRequestIDs) {
-		limit := p.tableLimit(p.limits.RequestIDs)
+		limit := p.cappedTableLimit(p.limits.RequestIDs)
 		p.seen.Grants.Evict(limit.Rows+limit.Overflow, forgetBatch)
 		p.seen.Schedules.Evict(limit.Rows, forgetBatch)
 	}

@@ -228,7 +228,7 @@ func (e *dueJob) sameRecurrence(spec *JobSpec) bool {
 func (s *State) jobRefusal(t *tenant, l *lane) Reason {
 	p := t.pool
 	switch {
-	case p.jobs >= l.allowance(p.limits.Entries) || t.jobs >= l.allowance(p.limits.EntriesPerTenant):
+	case l.fullFor(t.jobs, p.jobs, p.limits.Entries, &p.mostJobs) || t.jobs >= l.allowance(p.limits.EntriesPerTenant):
 		return QueueFull
 	case !t.mayRegister(l, s.t) && (t.crowdedOut(0, l) || !s.featureLevel.has(jobsSkipTenantRate)):
 		return Cardinality

@@ -102,10 +102,12 @@ func TestEntriesAreLimited(t *testing.T) {
 	want(t, "a third of one tenant", s.status(in(0, "a", "3")), full)
 	want(t, "a replacement", s.status(in(time.Minute, "a", "2")).Status, ScheduleReplaced)
 	want(t, "another tenant's", s.status(in(0, "b", "1")).Status, Scheduled)
-	want(t, "a fourth of the pool", s.status(in(0, "b", "2")), full)
-	s.do(Unschedule{Pool: "p", Tenant: "a", Key: "1"})
+	want(t, "a fourth of the pool, below an equal share", s.status(in(0, "b", "2")).Status, Scheduled)
 	want(t, "a third tenant", s.status(in(0, "c", "1")), ScheduledJob{Status: ScheduleShed, Reason: Cardinality})
-	want(t, "a known tenant", s.status(in(0, "b", "2")).Status, Scheduled)
+	s.put(PoolPolicy{Limits: LimitsPolicy{Entries: 4, EntriesPerTenant: 4}})
+	want(t, "above an equal share of a full pool", s.status(in(0, "b", "3")), full)
+	s.do(Unschedule{Pool: "p", Tenant: "a", Key: "1"})
+	want(t, "once the pool has room", s.status(in(0, "b", "3")).Status, Scheduled)
 }
 
 // Each entry of a call is decided on its own.

@@ -123,7 +123,7 @@ func (s *State) commitOffset(op *CommitOffset) *ConsumerResult {
 	case c.Offset >= next:
 		return &ConsumerResult{Err: offsetAhead(op.Pool, c.Offset, next)}
 	case known:
-	case !log.ConsumerCounts().Accepts(c.Tenant, 1, s.pools.byName(op.Pool).tableLimit(MaxConsumers)):
+	case !log.ConsumerCounts().Accepts(c.Tenant, 1, s.pools.byName(op.Pool).cappedTableLimit(MaxConsumers)):
 		return &ConsumerResult{Err: tooManyConsumers(op.Pool, "consumers", MaxConsumers)}
 	case c.Tenant != "" && log.ConsumerCounts().Held(c.Tenant) >= MaxConsumersPerTenant:
 		return &ConsumerResult{Err: tooManyConsumers(op.Pool, "consumers_per_tenant", MaxConsumersPerTenant)}

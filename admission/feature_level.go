@@ -163,6 +163,8 @@ var ruleLevels = [ruleCount]FeatureLevel{
 	creditRefundedTokens:  Level10,
 	paceWhenReserved:      Level10,
 	idleAfterBoundary:     Level10,
+
+	shareCounts: Level11,
 }
 
 // has reports whether a rule applies at this level.

@@ -319,5 +319,8 @@ const (
 	// idleAfterBoundary: a tenant that became idle while the end of its window was unknown is forgotten too.
 	idleAfterBoundary
 
+	// shareCounts: a full table of a pool refuses no tenant that holds less than an equal share of its limit.
+	shareCounts
+
 	ruleCount
 )

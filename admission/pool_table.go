@@ -16,6 +16,14 @@ func TableLimit(rows int64) occupancy.Limit { return occupancy.LimitOf(rows) }
 
 // tableLimit returns the size limit of a shared table in which no rows are reserved for the top lane.
 func (p *pool) tableLimit(rows int64) occupancy.Limit {
+	if !p.featureLevel.has(shareCounts) {
+		return p.cappedTableLimit(rows)
+	}
+	return occupancy.LimitOf(rows).Shared()
+}
+
+// cappedTableLimit is tableLimit for a table that may grow only a tenth beyond its limit.
+func (p *pool) cappedTableLimit(rows int64) occupancy.Limit {
 	if !p.featureLevel.has(tableOverflow) {
 		return legacyTableLimit(rows)
 	}
@@ -25,13 +33,16 @@ func (p *pool) tableLimit(rows int64) occupancy.Limit {
 // tableLimit returns the size limit of a shared table for a request in this lane. Lower lanes leave a tenth of the rows
 // to the top lane; see allowance.
 func (l *lane) tableLimit(rows int64) occupancy.Limit {
-	switch {
-	case !l.pool.featureLevel.has(tableOverflow):
-		return legacyTableLimit(l.allowance(rows))
-	case l.rank == 0:
-		return occupancy.LimitOf(rows)
+	if l.rank == 0 || l.pool.featureLevel.has(shareCounts) || !l.pool.featureLevel.has(tableOverflow) {
+		return l.pool.tableLimit(l.allowance(rows))
 	}
 	return occupancy.LimitOf(rows).LeavingTenth()
+}
+
+// fullFor reports whether a limit on the pool's jobs or waiters refuses another one from a tenant that has held of them.
+func (l *lane) fullFor(held, total, limit int64, counts *peak) bool {
+	rows := l.allowance(limit)
+	return total >= rows && !(l.pool.featureLevel.has(shareCounts) && occupancy.BelowShare(held, 0, counts.holders, rows))
 }
 
 // roomForKeys reports whether limits.keys lets the KEY bucket b track n more key values of its tenant.
@@ -59,9 +70,9 @@ func (t *tenant) pausedGroupsFull() bool {
 	return !p.pausedGroups.Accepts(t.id, 1, p.tableLimit(p.limits.PausedGroups))
 }
 
-// peak tracks the maximum of a per-tenant count that changes by one at a time.
+// peak tracks the maximum of a per-tenant count that changes by one at a time, and the number of tenants that have any.
 type peak struct {
-	most int64
+	most, holders int64
 	// tenants maps each non-zero count to the number of tenants that have it.
 	tenants map[int64]int64
 }
@@ -71,6 +82,7 @@ func (p *peak) move(from, to int64) {
 	if p.tenants == nil {
 		p.tenants = map[int64]int64{}
 	}
+	p.holders += min(to, 1) - min(from, 1)
 	if from > 0 {
 		p.tenants[from]--
 		if p.tenants[from] == 0 {

@@ -39,6 +39,20 @@ var sharedTables = []sharedTable{
 		func(s *story, tenant, lane, name string) Reason {
 			return s.plan(JobSpec{Tenant: tenant, Key: name, Category: lane, Relative: true, Dedupe: true})[0].Reason
 		}},
+	{"entries", func(rows int64) PoolPolicy {
+		return PoolPolicy{Limits: LimitsPolicy{Entries: rows, EntriesPerTenant: rows}}
+	},
+		func(s *story, tenant, lane, name string) Reason {
+			return s.plan(JobSpec{Tenant: tenant, Key: name, Category: lane, Relative: true})[0].Reason
+		}},
+	{"waiting", func(rows int64) PoolPolicy {
+		return PoolPolicy{Limits: LimitsPolicy{Waiting: rows, WaitingPerTenant: rows}, PermitTTL: time.Hour}
+	}, func(s *story, tenant, lane, _ string) Reason {
+		op := Acquire{Pool: "p", Tenant: tenant, Category: lane, Cost: 1, LockKey: "lock"}
+		s.acquire(new(op))
+		op.MaxWait = time.Minute
+		return shedOf(s.acquire(&op))
+	}},
 	{"request_ids", func(rows int64) PoolPolicy { return PoolPolicy{Limits: LimitsPolicy{RequestIDs: rows}} },
 		acquiring(func(op *Acquire, name string) { op.RequestID = name })},
 	{"shares", func(rows int64) PoolPolicy {
@@ -61,7 +75,8 @@ func finishSome(r *rapid.T, s *story) {
 	}
 }
 
-// While one tenant floods a table, another's few requests are served, and the table stays bounded.
+// While one tenant floods a table, another's few requests are served. However full it is, a tenant gets an equal share
+// and no more.
 func TestAFloodRefusesOnlyItsTenant(t *testing.T) {
 	rapid.Check(t, func(r *rapid.T) {
 		table, rows := sharedTables[number(r, "table", 0, len(sharedTables)-1)], number(r, "rows", 1, 35)
@@ -74,8 +89,7 @@ func TestAFloodRefusesOnlyItsTenant(t *testing.T) {
 			names++
 			return table.add(s, tenant, lanes[number(r, "lane", 0, 1)], fmt.Sprint(names))
 		}
-		overflow := max(rows/10, 1)
-		for range overflow {
+		for range max(rows/10, 1) {
 			for range number(r, "flood", 0, 2*int(rows)) {
 				add("flood")
 			}
@@ -90,12 +104,11 @@ func TestAFloodRefusesOnlyItsTenant(t *testing.T) {
 			want(r, table.limit+": refusal of the quiet tenant", add("quiet"), ReasonNone)
 		}
 		for range 2 * rows {
-			add(fmt.Sprint("crowd", names))
+			newcomer := fmt.Sprint("crowd", names)
+			want(r, table.limit+": refusal of a tenant that holds nothing", add(newcomer), ReasonNone)
 		}
-		for _, use := range s.Limits(s.t, "p") {
-			if use.Limit == table.limit && use.Used > rows+overflow {
-				r.Errorf("%s holds %d rows, want at most %d", use.Limit, use.Used, rows+overflow)
-			}
+		if add("late") != ReasonNone || add("late") == ReasonNone {
+			r.Errorf("%s: with more tenants than rows, a tenant must get one row and no more", table.limit)
 		}
 		check(r, s.State)
 	})
@@ -104,6 +117,9 @@ func TestAFloodRefusesOnlyItsTenant(t *testing.T) {
 // The counts by tenant are kept at level 2 too, so the overflow opens with the upgrade.
 func TestTablesOverflowFromLevel3(t *testing.T) {
 	for _, table := range sharedTables {
+		if table.limit == "entries" || table.limit == "waiting" { // they have no overflow before level 11
+			continue
+		}
 		s := tellAt(t, Level2, table.policy(2))
 		want(t, table.limit, table.add(s, "a", "", "1"), ReasonNone)
 		want(t, table.limit, table.add(s, "a", "", "2"), ReasonNone)

@@ -52,8 +52,8 @@ func TestACallsOwnReasonHasNoRetryAfter(t *testing.T) {
 // A refused poll's reason takes precedence for due entries, and does not apply to waiters.
 func TestRefusedPollReasonTakesPrecedence(t *testing.T) {
 	s := tell(t, PoolPolicy{MaxActive: 1, Limits: LimitsPolicy{RequestIDs: 1}})
-	s.acquire(&Acquire{Pool: "p", Tenant: "a", Cost: 1, RequestID: "i"})
-	s.acquire(&Acquire{Pool: "p", Tenant: "d", Cost: 1, RequestID: "overflow", RateOnly: true, Settle: true})
+	s.plan(in(0, "a", "k"))
+	s.do(&NextDue{Pool: "p", MaxItems: 1, RequestID: "i"})
 	s.acquire(&Acquire{Pool: "p", Tenant: "b", Cost: 1, MaxWait: time.Minute})
 	s.plan(in(0, "c", "k"))
 	call := s.do(&NextDue{Pool: "p", MaxItems: 1, RequestID: "j"})[0].(*NextDueResult)
@@ -340,9 +340,10 @@ func TestReasonPrecedence(t *testing.T) {
 	}
 }
 
-// A Schedule that exceeds both limits.entries and limits.tenants reports QUEUE_FULL.
+// A Schedule that exceeds both limits.entries and limits.tenants reports QUEUE_FULL. From level 11 on, limits.entries
+// refuses no new tenant.
 func TestQueueFullPrecedesCardinality(t *testing.T) {
-	s := tell(t, PoolPolicy{Limits: LimitsPolicy{Entries: 1, Tenants: 1}})
+	s := tellAt(t, Level10, PoolPolicy{Limits: LimitsPolicy{Entries: 1, Tenants: 1}})
 	s.plan(in(0, "b", "k"))
 	want(t, "both", s.plan(in(0, "a", "k"))[0].Reason, QueueFull)
 	s = tell(t, PoolPolicy{Limits: LimitsPolicy{Entries: 2, Tenants: 1}})

@@ -23,4 +23,3 @@ pools:
       free: {weight: 1}  # 5 emails a second
       pro: {weight: 1, buckets: {emails: {capacity: 20000}}}
       business: {weight: 3, buckets: {emails: {capacity: 20000}}}
-  limits: {entries_per_tenant: 2000000, dedupe_keys: 2000000}

@@ -1,9 +1,13 @@
 // Package occupancy keeps one tenant from filling a table that all tenants share. It counts each
-// tenant's rows, and a full table accepts a tenth more from tenants that hold less than an equal share. It also
+// tenant's rows, and a full table accepts more only from tenants that hold less than an equal share. It also
 // counts the rows' bytes, for the engine's memory account.
 package occupancy
 
-import "github.com/admitd/admit/admission/internal/collection"
+import (
+	"math"
+
+	"github.com/admitd/admit/admission/internal/collection"
+)
 
 // Table counts the rows of a shared table by tenant. Rows that belong to no tenant count under
 // the empty name. The zero Table is empty.
@@ -59,6 +63,10 @@ func (l Limit) LeavingTenth() Limit {
 	return Limit{l.Rows - l.Rows/10, l.Rows/10 + l.Overflow - l.Overflow/10}
 }
 
+// Shared returns the limit with no end to its overflow, so that a tenant below an equal share is never refused. Each
+// newcomer gets a smaller share, so n tenants can hold about Rows × (1 + ln n) together, plus one row each.
+func (l Limit) Shared() Limit { return Limit{l.Rows, math.MaxInt64 - l.Rows} }
+
 // Accepts reports whether the tenant may add n rows.
 func (t *Table) Accepts(tenant string, n int64, l Limit) bool {
 	if t.Total()+n <= l.Rows {
@@ -70,9 +78,13 @@ func (t *Table) Accepts(tenant string, n int64, l Limit) bool {
 // BelowShare reports whether the tenant, with extra more rows, would hold less than an equal share of rows. The rows
 // are divided among this tenant and all tenants that hold any.
 func (t *Table) BelowShare(tenant string, extra, rows int64) bool {
-	held, tenants := t.Held(tenant), int64(t.held.Len())
+	return BelowShare(t.Held(tenant), extra, int64(t.held.Len()), rows)
+}
+
+// BelowShare is Table.BelowShare for a table that counts its own rows. holders is the number of tenants that have any.
+func BelowShare(held, extra, holders, rows int64) bool {
 	if held == 0 {
-		tenants++
+		holders++
 	}
-	return (held+extra)*tenants < rows
+	return (held+extra)*holders < rows
 }

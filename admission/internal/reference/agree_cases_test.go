@@ -96,12 +96,6 @@ func TestALoweredBucketForgivesNoPartOfAToken(t *testing.T) {
 	want(t, "wait", refusal(t, s.do(0, ask("a", 1))[0]).RetryAfter, time.Hour)
 }
 
-func TestAFullQueueIsToldBeforeTooManyTenants(t *testing.T) {
-	s := script(t, admission.PoolPolicy{Limits: admission.LimitsPolicy{Entries: 1, Tenants: 1}})
-	got := s.do(0, plan("a", "k"), plan("b", "k"))[1].(*admission.ScheduleResult)
-	want(t, "reason", got.Jobs[0].Reason, admission.QueueFull)
-}
-
 // Without its first Acquire, b's would go before a's: that was refused, so it
 // changes nothing.
 func TestARefusedAcquireLeavesNoTraceInTheOrder(t *testing.T) {

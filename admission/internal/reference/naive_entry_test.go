@@ -209,7 +209,7 @@ func noCategory(pool, category string) *admission.Error {
 // noRoom says why a new entry of a tenant is one too many, if it is.
 func (n *naive) noRoom(p *naivePool, tenant, lane string) admission.Reason {
 	switch {
-	case int64(len(p.entries)) >= p.part(lane, p.policy.Limits.Entries),
+	case p.crowdedFor(lane, ownersOf(p.entries, func(e *naiveEntry) string { return e.tenant }), tenant, p.policy.Limits.Entries),
 		p.entriesOf(tenant) >= p.part(lane, p.policy.Limits.EntriesPerTenant):
 		return admission.QueueFull
 	case slices.ContainsFunc(n.closed(p, tenant, lane), func(l naiveLimit) bool { return l.Name == "limits.tenants" }):

@@ -15,7 +15,7 @@ func crowded(owners []string, tenant string, limit int64, part func(int64) int64
 	}
 	own := int64(len(deleteIf(owners, func(owner string) bool { return owner != tenant })))
 	tenants := int64(len(slices.Compact(slices.Sorted(slices.Values(append(slices.Clone(owners), tenant))))))
-	return own*tenants >= part(limit) || rows >= limit+part(max(limit/10, 1))
+	return own*tenants >= part(limit)
 }
 
 // crowdedFor is crowded for a table of which lower lanes leave a tenth.

@@ -214,8 +214,9 @@ func (n *naive) queueLimits(p *naivePool, tenant, lane string) []naiveLimit {
 	var all []naiveLimit
 	add := func(name string, scope admission.Scope, most int64, f func(*naiveWaiter) bool) {
 		part := p.part(lane, most)
-		used := int64(len(n.waitersOf(p, f)))
-		all = append(all, naiveLimit{reason: onlyIf(used >= part, admission.QueueFull), short: admission.QueueFull, Limit: admission.Limit{
+		owners := ownersOf(n.waitersOf(p, f), func(w *naiveWaiter) string { return w.op.Tenant })
+		used := int64(len(owners))
+		all = append(all, naiveLimit{reason: onlyIf(p.crowdedFor(lane, owners, tenant, most), admission.QueueFull), short: admission.QueueFull, Limit: admission.Limit{
 			Name: name, Scope: scope, Capacity: most, Used: used, Asked: 1, Reserve: most - part,
 			RetryAfter: admission.Absent,
 		}})

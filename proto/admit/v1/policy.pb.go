@@ -2090,9 +2090,8 @@ func (x *Cadence) GetMax() *durationpb.Duration {
 // the top lane; lower lanes can use 90%, rounded up. Ended permits, paused groups, key values and
 // runtime overrides have no lane and no reserve.
 //
-// When request_ids, dedupe_keys, paused_groups, shares or keys is reached, tenants that hold
-// less than an equal part of it may still add more, up to a tenth above the
-// limit (at least one).
+// When entries, request_ids, waiting, dedupe_keys, paused_groups, shares or keys is reached, only the tenants that
+// hold at least an equal share of it are refused. The others may add more, so the total can exceed the limit.
 //
 // The defaults of entries, entries_per_tenant, tenants, new_tenants_per_second, tenant_rows, dedupe_keys and keys are
 // minimums. They grow with the cluster's memory budget.
