@@ -58,7 +58,7 @@ func (d *dispatch) serveDue(f *flow, checked *limit.Usage) {
 	default:
 		d.s.fair.dequeueAll(f)
 		d.claim(d.pollFor(f), f, e)
-		d.s.capClaims(f)
+		d.s.afterClaim(f)
 		delete(d.parkRuns, f.tenant)
 	}
 	d.s.fair.requeueClaimed(f)

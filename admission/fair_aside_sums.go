@@ -94,7 +94,7 @@ func (t *tenant) unbound(now Instant) bool {
 			return false
 		}
 	}
-	return !t.paused() && !t.claimsCapped()
+	return !t.paused() && !(t.registered() && (t.row.claimsCapped || t.row.awaitsMemory))
 }
 
 // highestCharge returns an upper bound on the charge of any of the tenant's queued work. The bound may differ between

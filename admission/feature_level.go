@@ -165,6 +165,7 @@ var ruleLevels = [ruleCount]FeatureLevel{
 	idleAfterBoundary:     Level10,
 
 	shareCounts: Level11,
+	splitBudget: Level11,
 }
 
 // has reports whether a rule applies at this level.

@@ -321,6 +321,9 @@ const (
 
 	// shareCounts: a full table of a pool refuses no tenant that holds less than an equal share of its limit.
 	shareCounts
+	// splitBudget: the backlog and everything else have separate parts of the memory budget, and a tenant's claims wait
+	// while their handlers might lack memory.
+	splitBudget
 
 	ruleCount
 )

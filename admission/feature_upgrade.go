@@ -31,7 +31,10 @@ func migrations() []func(*State) {
 			}
 			s.seatRunningJobs()
 		},
-		Level11: nil,
+		Level11: func(s *State) {
+			s.memory.inherit()
+			s.memory.settle()
+		},
 	}
 }
 

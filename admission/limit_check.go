@@ -172,7 +172,7 @@ func (c *limitCheck) checkTakeKeyRoom(b *limit.Bucket) {
 	if isNew && c.part.WhenFull == FullDeny && c.take.before(c.flow.tenant, c.part, b) == 0 && !c.pool.roomFor(c.part, b, c.take.newKeys[b.Name()]) {
 		if c.pool.roomForKeys(b, c.take.newKeys[b.Name()]+1) {
 			standing := c.pool.memory.check("", nil)
-			c.add(Cardinality, standing.limit(b.NewKeyBytes()), logtime.Never)
+			c.add(Cardinality, standing.limit(restPart, b.NewKeyBytes()), logtime.Never)
 		} else {
 			c.noRoomForKey(b)
 		}

@@ -18,7 +18,7 @@ const (
 	tenantPause
 	lanePause
 	batchGate
-	// claimGate holds jobs while their tenant has no memory for more claims; see capClaims.
+	// claimGate holds jobs while their tenant has no memory for more claims; see memory_claim.go.
 	claimGate
 	tenantSlots
 	poolSlots
@@ -73,7 +73,7 @@ func (l *limitList) start(f *flow, n *need, kinds limitKinds, now Instant) {
 	l.gate(kinds&tenantPause, t.paused(), true)
 	l.gate(kinds&lanePause, f.lane.stopped(), true)
 	l.gate(kinds&batchGate, f.lane.batch.Only, n.single)
-	l.gate(kinds&claimGate, !n.single && t.claimsCapped(), true)
+	l.gate(kinds&claimGate, !n.single && f.claimsHeld(), true)
 	if kinds&dedupeGate != 0 && n.dedupeKey != "" {
 		live, done := t.duplicate(n.dedupeKey, now)
 		l.gate(dedupeGate, true, live || done)

@@ -32,7 +32,7 @@ func TestNewNamesInOnePoolLeaveOthersOpen(t *testing.T) {
 			})
 			jobs := s.untilRefused(s.schedules("old", ""))
 			names := s.untilRefused(func(id string) bool { return s.schedules(id, "")("k") })
-			if flood < 2000 || jobs < 400 || names < 40 {
+			if flood < 1500 || jobs < 400 || names < 40 {
 				t.Errorf("after %d names in one pool, another accepted %d jobs and %d names: %+v", flood, jobs, names, s.Memory())
 			}
 		})

@@ -85,7 +85,7 @@ func (h *holder) bytes(k memoryTable) int64 {
 	case pausedGroupTable:
 		return p.pausedGroups.Size(h.Owner).With(pausedGroupBytes)
 	case jobTable:
-		return h.jobs
+		return h.jobs + h.jobKeyBytes(p.featureLevel.has(splitBudget))
 	case claimTable:
 		return h.claims.With(p.buckets.GrantBytes())
 	case livePermitTable:
@@ -95,7 +95,7 @@ func (h *holder) bytes(k memoryTable) int64 {
 	case liveRequestTable:
 		return p.seen.Grants.LiveBytes(h.Owner)
 	case dedupeKeyTable:
-		return p.dedupeCounts.Size(h.Owner).Bytes + p.seen.DedupeKeys.Size(h.Owner).Bytes
+		return p.dedupeCounts.Size(h.Owner).Bytes + h.jobKeyBytes(!p.featureLevel.has(splitBudget))
 	case keyValueTable:
 		return p.buckets.KeyBytes(h.Owner)
 	case eventTable:
@@ -114,6 +114,14 @@ func (h *holder) bytes(k memoryTable) int64 {
 		return h.evictableTenants() * p.newTenantBytes()
 	}
 	return 0
+}
+
+// jobKeyBytes returns the size of the dedupe keys that jobs have left, or 0 if they are not counted in this table.
+func (h *holder) jobKeyBytes(counted bool) int64 {
+	if !counted {
+		return 0
+	}
+	return h.pool.seen.DedupeKeys.Size(h.Owner).Bytes
 }
 
 // rows returns the number of one tenant's rows in a table.

@@ -5,10 +5,11 @@ type MemoryUse struct {
 	Budget int64
 	// Used is the rows that cannot be dropped, and History those that are dropped when memory is short.
 	Used, History int64
-	// PerMille is how near the nearest refusal is. At 1000 the budget is used up, or the lower lanes are closed to the
+	// PerMille is how near the nearest refusal is. At 1000 the lower lanes are closed to a part of the budget, to its
 	// largest tenant or to new tenants.
 	PerMille int64
-	// Largest is the largest holder among recent callers. The empty name holds the gateways' KEY values.
+	// Largest is the recent caller that is nearest to its allowance, and LargestBytes what it holds in that part of the
+	// budget. The empty name holds the gateways' KEY values.
 	Largest      string
 	LargestBytes int64
 	// Refused counts the jobs, events and Acquires that this process has refused in log entries.
@@ -26,15 +27,22 @@ func (s *State) Memory() MemoryUse {
 	if m.Budget == 0 {
 		return use
 	}
-	held := m.heldBy(m.largest, firstHistoryTable)
-	largest := held.kept()
-	use.Largest, use.LargestBytes = m.largest, largest
+	nearest := int64(-1)
+	for part := range partCount {
+		c := m.check(m.largest[part], nil)
+		c.lower = true
+		at := c.limit(part, 0)
+		if perMille := at.Used * 1000 / max(at.Capacity-at.Reserve, 1); perMille > nearest {
+			nearest, use.Largest, use.LargestBytes = perMille, m.largest[part], at.Used
+		}
+		if m.featureLevel.has(splitBudget) {
+			use.PerMille = max(use.PerMille, all.in(part)*1000/max(belowTopLane(all.room(part, m.Budget)), 1))
+		}
+	}
 	names, allowed := m.namesAllowance(&all)
-	use.PerMille = max(use.Used*1000/m.Budget, perMilleOfLowerLanes(largest, m.allowance(use.Used, largest)), perMilleOfLowerLanes(names, allowed))
+	use.PerMille = max(use.PerMille, use.Used*1000/m.Budget, nearest, names*1000/max(belowTopLane(allowed), 1))
 	return use
 }
-
-func perMilleOfLowerLanes(used, allowed int64) int64 { return used * 1000 / max(allowed-allowed/10, 1) }
 
 // sampleCaller updates memoryAccount.largest from one operation of a log entry. A tenant that grows makes many calls, so
 // it is soon found, and no index of tenants by size is needed.
@@ -55,11 +63,13 @@ func (m *memoryAccount) sampleCaller(e *Entry) {
 			caller = op.Events[e.Index%uint64(len(op.Events))].Tenant
 		}
 	}
-	if caller == m.largest {
+	if m.largest == [partCount]string{caller, caller} {
 		return
 	}
-	own, other := m.heldBy(caller, firstHistoryTable), m.heldBy(m.largest, firstHistoryTable)
-	if own.kept() > other.kept() {
-		m.largest = caller
+	own := m.heldBy(caller, firstHistoryTable)
+	for part := range partCount {
+		if other := m.heldBy(m.largest[part], firstHistoryTable); own.in(part) > other.in(part) {
+			m.largest[part] = caller
+		}
 	}
 }

@@ -153,8 +153,8 @@ func (s *State) removePermit(p *permitRow, done bool) {
 	s.returnHeld(p, true)
 	s.alight(p)
 	s.freeDedupeKey(t, p.dedupeKey, done)
-	if t.row.claimsCapped && (p.job != "" || p.batch) {
-		s.writeTenant(t).claimsCapped = false
+	if p.table() == claimTable {
+		s.afterClaimEnd(t)
 	}
 	s.markFreed(p)
 	s.noteIdle(t)

@@ -90,8 +90,10 @@ func (l *lane) allowance(limit int64) int64 {
 	if l.rank == 0 {
 		return limit
 	}
-	return limit - limit/10
+	return belowTopLane(limit)
 }
+
+func belowTopLane(limit int64) int64 { return limit - limit/10 }
 
 // memoryLimit describes one of the pool's memory limits, for a request of one more item in the lane.
 func (l *lane) memoryLimit(name string, scope Scope, capacity, used int64) Limit {

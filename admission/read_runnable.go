@@ -166,7 +166,7 @@ type simulatedLimit struct {
 
 func (r *simulatedGrants) startFlow(f *flow, refilled []*queue) (started int64) {
 	t := f.tenant
-	if w := r.due.w.Add(r.now.Sub(r.due.t)); t.paused() || t.claimsCapped() || f.lingers() || f.track.lingersUntil(w) > w {
+	if w := r.due.w.Add(r.now.Sub(r.due.t)); t.paused() || f.claimsHeld() || f.lingers() || f.track.lingersUntil(w) > w {
 		return 0
 	}
 	if r.tenantSlots[t] == nil {

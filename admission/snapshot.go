@@ -242,6 +242,7 @@ func (im *Image) Digest() uint64 {
 	header, _, _ := strings.Cut(fmt.Sprintf("%+v", im.header), " Secret:") // a digest is not confidential
 	// The replacements below leave out newer fields while they are unset, so that older states keep their digests.
 	header = strings.TrimSuffix(header, fmt.Sprintf(" Memory:%+v", MemoryRow{}))
+	header = strings.Replace(header, " InheritedBacklog:0 InheritedRest:0", "", 1)
 	fmt.Fprintln(h, strings.Replace(header+"}", fmt.Sprintf(" Clock:%+v", ClockRow{}), "", 1))
 	for row := range im.Rows() {
 		switch row := row.(type) {
@@ -297,6 +298,7 @@ func (im *Image) Digest() uint64 {
 			fmt.Fprintln(h, strings.Replace(text, " RolloutFrom: BusyPeriods:[] SealedAt:0}", "}", 1))
 		case TenantRow:
 			text := strings.Replace(fmt.Sprintf("%T %+v", row, row), " ClaimsCapped:false", "", 1)
+			text = strings.Replace(text, " AwaitsMemory:false", "", 1)
 			text = strings.Replace(text, " Edition:0", "", 1)
 			text = strings.Replace(text, fmt.Sprintf(" Sweep:%+v}", SweepRow{}), "}", 1)
 			text = strings.Replace(text, " Periods:[]}", "}", 1)

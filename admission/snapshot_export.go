@@ -67,7 +67,7 @@ func (i tenantItem) export() TenantRow {
 	t := i.row
 	return TenantRow{
 		Num: t.num, Pool: t.pool.name, ID: t.id, Paused: t.paused, IdleAt: t.idleAt, Spare: t.evictable, Buckets: t.account.Rows(), Periods: t.periods,
-		Sweep: t.sweepRow(), ClaimsCapped: t.claimsCapped, Edition: uint32(t.edition),
+		Sweep: t.sweepRow(), ClaimsCapped: t.claimsCapped, AwaitsMemory: t.awaitsMemory, Edition: uint32(t.edition),
 	}
 }
 

@@ -66,10 +66,13 @@ func (r *restorer) addTenant(row TenantRow) error {
 	t := &tenant{pool: p, id: row.ID, config: p.configWithTopUpsIn(configs, row.ID, row.Periods)}
 	r.s.insertTenant(t, &tenantRow{
 		tenant: t, paused: row.Paused, idleAt: row.IdleAt, evictable: row.Spare, claimsCapped: row.ClaimsCapped, account: account, periods: row.Periods,
-		edition: uint8(row.Edition),
+		edition: uint8(row.Edition), awaitsMemory: row.AwaitsMemory,
 	}, row.Num)
 	for _, period := range row.Periods {
 		t.pool.periodUse[period.Bucket]++
+	}
+	if row.AwaitsMemory {
+		p.awaitingMemory.Set(t)
 	}
 	if row.Sweep.Running {
 		r.s.setSweep(t, row.Sweep)

@@ -163,8 +163,9 @@ type TenantRow struct {
 	Buckets []BucketRow
 	Periods []BillingPeriod
 	Sweep   SweepRow
-	// ClaimsCapped means that its jobs are held until one of its claims ends, for lack of memory.
+	// ClaimsCapped means that all its jobs are held for lack of memory, and AwaitsMemory that those of lower lanes are.
 	ClaimsCapped bool
+	AwaitsMemory bool
 	// Edition is that of its PoolRow, or the Number of an EditionRow. Buckets follows that policy.
 	Edition uint32
 }

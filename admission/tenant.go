@@ -53,8 +53,8 @@ type tenantRow struct {
 	// evictable means that the tenant is idle and its state equals a new tenant's. It stays registered only so that it
 	// does not count against limits.new_tenants_per_second if it returns.
 	evictable bool
-	// claimsCapped means that its jobs are held, because it has no memory for more claims; see capClaims.
-	claimsCapped bool
+	// claimsCapped and awaitsMemory hold its jobs for lack of memory; see memory_claim.go.
+	claimsCapped, awaitsMemory bool
 	// edition is the number of the tenantConfigs that its settings and its account follow.
 	edition uint8
 	*tenant

@@ -212,8 +212,12 @@ type MemoryRow struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The bytes that the tenants' rows may take, or 0 for no limit.
 	Budget int64 `protobuf:"varint,1,opt,name=budget,proto3" json:"budget,omitempty"`
-	// The least that the rows have taken since the budget was lowered or first set.
-	Inherited     int64 `protobuf:"varint,2,opt,name=inherited,proto3" json:"inherited,omitempty"`
+	// The least that the rows have taken since the budget was lowered or first set. Only level 10.
+	Inherited int64 `protobuf:"varint,2,opt,name=inherited,proto3" json:"inherited,omitempty"`
+	// The same for the backlog, while that is above its part of the budget. Level 11.
+	InheritedBacklog int64 `protobuf:"varint,3,opt,name=inherited_backlog,json=inheritedBacklog,proto3" json:"inherited_backlog,omitempty"`
+	// The same for everything else. Level 11.
+	InheritedRest int64 `protobuf:"varint,4,opt,name=inherited_rest,json=inheritedRest,proto3" json:"inherited_rest,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -258,6 +262,20 @@ func (x *MemoryRow) GetBudget() int64 {
 func (x *MemoryRow) GetInherited() int64 {
 	if x != nil {
 		return x.Inherited
+	}
+	return 0
+}
+
+func (x *MemoryRow) GetInheritedBacklog() int64 {
+	if x != nil {
+		return x.InheritedBacklog
+	}
+	return 0
+}
+
+func (x *MemoryRow) GetInheritedRest() int64 {
+	if x != nil {
+		return x.InheritedRest
 	}
 	return 0
 }
@@ -2080,8 +2098,10 @@ type TenantRow struct {
 	Periods []*BillingPeriod `protobuf:"bytes,8,rep,name=periods,proto3" json:"periods,omitempty"`
 	// The scan that requeues its jobs after a change of its settings, if one is running. Level 9.
 	Sweep *SweepRow `protobuf:"bytes,9,opt,name=sweep,proto3" json:"sweep,omitempty"`
-	// Whether its jobs are held until one of its claims ends, for lack of memory. Level 10.
+	// Whether all its jobs are held for lack of memory. Level 10.
 	ClaimsCapped bool `protobuf:"varint,10,opt,name=claims_capped,json=claimsCapped,proto3" json:"claims_capped,omitempty"`
+	// Whether its jobs in lower lanes, or in a pool's only lane, are held for lack of memory. Level 11.
+	AwaitsMemory bool `protobuf:"varint,11,opt,name=awaits_memory,json=awaitsMemory,proto3" json:"awaits_memory,omitempty"`
 	// The `edition` of its PoolRow, or the number of an EditionRow. `buckets` follows that policy.
 	// Level 10.
 	Edition       uint32 `protobuf:"varint,20,opt,name=edition,proto3" json:"edition,omitempty"`
@@ -2185,6 +2205,13 @@ func (x *TenantRow) GetSweep() *SweepRow {
 func (x *TenantRow) GetClaimsCapped() bool {
 	if x != nil {
 		return x.ClaimsCapped
+	}
+	return false
+}
+
+func (x *TenantRow) GetAwaitsMemory() bool {
+	if x != nil {
+		return x.AwaitsMemory
 	}
 	return false
 }
@@ -3113,10 +3140,12 @@ const file_admit_storage_v1_snapshot_proto_rawDesc = "" +
 	"\aresults\x18\r \x01(\x06R\aresults\x120\n" +
 	"\x05clock\x18\x0e \x01(\v2\x1a.admit.storage.v1.ClockRowR\x05clock\x12\x16\n" +
 	"\x06secret\x18\x0f \x01(\tR\x06secret\x123\n" +
-	"\x06memory\x18\x10 \x01(\v2\x1b.admit.storage.v1.MemoryRowR\x06memory\"A\n" +
+	"\x06memory\x18\x10 \x01(\v2\x1b.admit.storage.v1.MemoryRowR\x06memory\"\x95\x01\n" +
 	"\tMemoryRow\x12\x16\n" +
 	"\x06budget\x18\x01 \x01(\x03R\x06budget\x12\x1c\n" +
-	"\tinherited\x18\x02 \x01(\x03R\tinherited\"$\n" +
+	"\tinherited\x18\x02 \x01(\x03R\tinherited\x12+\n" +
+	"\x11inherited_backlog\x18\x03 \x01(\x03R\x10inheritedBacklog\x12%\n" +
+	"\x0einherited_rest\x18\x04 \x01(\x03R\rinheritedRest\"$\n" +
 	"\x0eSnapshotFooter\x12\x12\n" +
 	"\x04rows\x18\x01 \x01(\x04R\x04rows\"\x9e\f\n" +
 	"\x03Row\x125\n" +
@@ -3257,7 +3286,7 @@ const file_admit_storage_v1_snapshot_proto_rawDesc = "" +
 	"\x06clocks\x18\t \x03(\x03R\x06clocks\x124\n" +
 	"\x05lease\x18\n" +
 	" \x01(\v2\x1e.admit.storage.v1.PollLeaseRowR\x05lease\x12\"\n" +
-	"\rshort_call_at\x18\v \x01(\x03R\vshortCallAt\"\xeb\x02\n" +
+	"\rshort_call_at\x18\v \x01(\x03R\vshortCallAt\"\x90\x03\n" +
 	"\tTenantRow\x12\x10\n" +
 	"\x03num\x18\x01 \x01(\x04R\x03num\x12\x12\n" +
 	"\x04pool\x18\x02 \x01(\tR\x04pool\x12\x0e\n" +
@@ -3269,7 +3298,8 @@ const file_admit_storage_v1_snapshot_proto_rawDesc = "" +
 	"\aperiods\x18\b \x03(\v2\x1f.admit.storage.v1.BillingPeriodR\aperiods\x120\n" +
 	"\x05sweep\x18\t \x01(\v2\x1a.admit.storage.v1.SweepRowR\x05sweep\x12#\n" +
 	"\rclaims_capped\x18\n" +
-	" \x01(\bR\fclaimsCapped\x12\x18\n" +
+	" \x01(\bR\fclaimsCapped\x12#\n" +
+	"\rawaits_memory\x18\v \x01(\bR\fawaitsMemory\x12\x18\n" +
 	"\aedition\x18\x14 \x01(\rR\aedition\"\xa8\x05\n" +
 	"\tDemandRow\x12\x16\n" +
 	"\x06tenant\x18\x01 \x01(\x04R\x06tenant\x12\x12\n" +

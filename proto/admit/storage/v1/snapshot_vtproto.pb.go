@@ -177,6 +177,16 @@ func (m *MemoryRow) MarshalToSizedBufferVT(dAtA []byte) (int, error) {
 		i -= len(m.unknownFields)
 		copy(dAtA[i:], m.unknownFields)
 	}
+	if m.InheritedRest != 0 {
+		i = protohelpers.EncodeVarint(dAtA, i, uint64(m.InheritedRest))
+		i--
+		dAtA[i] = 0x20
+	}
+	if m.InheritedBacklog != 0 {
+		i = protohelpers.EncodeVarint(dAtA, i, uint64(m.InheritedBacklog))
+		i--
+		dAtA[i] = 0x18
+	}
 	if m.Inherited != 0 {
 		i = protohelpers.EncodeVarint(dAtA, i, uint64(m.Inherited))
 		i--
@@ -2166,6 +2176,16 @@ func (m *TenantRow) MarshalToSizedBufferVT(dAtA []byte) (int, error) {
 		i--
 		dAtA[i] = 0xa0
 	}
+	if m.AwaitsMemory {
+		i--
+		if m.AwaitsMemory {
+			dAtA[i] = 1
+		} else {
+			dAtA[i] = 0
+		}
+		i--
+		dAtA[i] = 0x58
+	}
 	if m.ClaimsCapped {
 		i--
 		if m.ClaimsCapped {
@@ -3014,6 +3034,12 @@ func (m *MemoryRow) SizeVT() (n int) {
 	}
 	if m.Inherited != 0 {
 		n += 1 + protohelpers.SizeOfVarint(uint64(m.Inherited))
+	}
+	if m.InheritedBacklog != 0 {
+		n += 1 + protohelpers.SizeOfVarint(uint64(m.InheritedBacklog))
+	}
+	if m.InheritedRest != 0 {
+		n += 1 + protohelpers.SizeOfVarint(uint64(m.InheritedRest))
 	}
 	n += len(m.unknownFields)
 	return n
@@ -3945,6 +3971,9 @@ func (m *TenantRow) SizeVT() (n int) {
 	if m.ClaimsCapped {
 		n += 2
 	}
+	if m.AwaitsMemory {
+		n += 2
+	}
 	if m.Edition != 0 {
 		n += 2 + protohelpers.SizeOfVarint(uint64(m.Edition))
 	}
@@ -4750,6 +4779,44 @@ func (m *MemoryRow) unmarshalVTDepth(dAtA []byte, dEpTh int) error {
 				b := dAtA[iNdEx]
 				iNdEx++
 				m.Inherited |= int64(b&0x7F) << shift
+				if b < 0x80 {
+					break
+				}
+			}
+		case 3:
+			if wireType != 0 {
+				return fmt.Errorf("proto: wrong wireType = %d for field InheritedBacklog", wireType)
+			}
+			m.InheritedBacklog = 0
+			for shift := uint(0); ; shift += 7 {
+				if shift >= 64 {
+					return protohelpers.ErrIntOverflow
+				}
+				if iNdEx >= l {
+					return io.ErrUnexpectedEOF
+				}
+				b := dAtA[iNdEx]
+				iNdEx++
+				m.InheritedBacklog |= int64(b&0x7F) << shift
+				if b < 0x80 {
+					break
+				}
+			}
+		case 4:
+			if wireType != 0 {
+				return fmt.Errorf("proto: wrong wireType = %d for field InheritedRest", wireType)
+			}
+			m.InheritedRest = 0
+			for shift := uint(0); ; shift += 7 {
+				if shift >= 64 {
+					return protohelpers.ErrIntOverflow
+				}
+				if iNdEx >= l {
+					return io.ErrUnexpectedEOF
+				}
+				b := dAtA[iNdEx]
+				iNdEx++
+				m.InheritedRest |= int64(b&0x7F) << shift
 				if b < 0x80 {
 					break
 				}
@@ -9565,6 +9632,26 @@ func (m *TenantRow) unmarshalVTDepth(dAtA []byte, dEpTh int) error {
 				}
 			}
 			m.ClaimsCapped = bool(v != 0)
+		case 11:
+			if wireType != 0 {
+				return fmt.Errorf("proto: wrong wireType = %d for field AwaitsMemory", wireType)
+			}
+			var v int
+			for shift := uint(0); ; shift += 7 {
+				if shift >= 64 {
+					return protohelpers.ErrIntOverflow
+				}
+				if iNdEx >= l {
+					return io.ErrUnexpectedEOF
+				}
+				b := dAtA[iNdEx]
+				iNdEx++
+				v |= int(b&0x7F) << shift
+				if b < 0x80 {
+					break
+				}
+			}
+			m.AwaitsMemory = bool(v != 0)
 		case 20:
 			if wireType != 0 {
 				return fmt.Errorf("proto: wrong wireType = %d for field Edition", wireType)

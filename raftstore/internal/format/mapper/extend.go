@@ -135,7 +135,7 @@ func memoryOrNil(m admission.MemoryRow) *storagev1.MemoryRow {
 	if m == (admission.MemoryRow{}) {
 		return nil
 	}
-	return &storagev1.MemoryRow{Budget: m.Budget, Inherited: m.Inherited}
+	return &storagev1.MemoryRow{Budget: m.Budget, Inherited: m.Inherited, InheritedBacklog: m.InheritedBacklog, InheritedRest: m.InheritedRest}
 }
 
 // LeaseOrNil is exported because package format maps a pool's lanes by hand, in poolRowToStorage.

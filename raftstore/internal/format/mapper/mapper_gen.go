@@ -1990,6 +1990,7 @@ func TenantRowFromStorage(source *v1.TenantRow) admission.TenantRow {
 		}
 		admissionTenantRow.Sweep = pStoragev1SweepRowToAdmissionSweepRow((*source).Sweep)
 		admissionTenantRow.ClaimsCapped = (*source).ClaimsCapped
+		admissionTenantRow.AwaitsMemory = (*source).AwaitsMemory
 		admissionTenantRow.Edition = (*source).Edition
 	}
 	return admissionTenantRow
@@ -2016,6 +2017,7 @@ func TenantRowToStorage(source admission.TenantRow) *v1.TenantRow {
 	}
 	storagev1TenantRow.Sweep = sweepOrNil(source.Sweep)
 	storagev1TenantRow.ClaimsCapped = source.ClaimsCapped
+	storagev1TenantRow.AwaitsMemory = source.AwaitsMemory
 	storagev1TenantRow.Edition = source.Edition
 	return &storagev1TenantRow
 }
@@ -2927,6 +2929,8 @@ func pStoragev1MemoryRowToAdmissionMemoryRow(source *v1.MemoryRow) admission.Mem
 	if source != nil {
 		admissionMemoryRow.Budget = (*source).Budget
 		admissionMemoryRow.Inherited = (*source).Inherited
+		admissionMemoryRow.InheritedBacklog = (*source).InheritedBacklog
+		admissionMemoryRow.InheritedRest = (*source).InheritedRest
 	}
 	return admissionMemoryRow
 }

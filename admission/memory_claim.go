@@ -1,0 +1,91 @@
+package admission
+
+// This file holds back a tenant's claims when memory is short. A job's handler may take permits, and leave KEY values and
+// dedupe keys. If those Acquires were refused, the job would use up its attempts, so it is better not to start it.
+//
+// Each running job therefore counts as several times its size. When another would not fit, the tenant's jobs wait until some
+// end, or until its keys expire. Lower lanes stop first (tenantRow.awaitsMemory), and then all (tenantRow.claimsCapped).
+
+const (
+	// handlerFactor is how many times its own size a claim keeps free for its handler, which makes about 3 KB.
+	handlerFactor = 3
+	// memoryRechecks bounds a pool's tenants that await memory and are checked again in one log entry.
+	memoryRechecks = 16
+)
+
+// claimsHeld reports whether the flow's jobs are held for lack of memory. A pool's only lane stops with the lower lanes,
+// because its handlers may take permits in a lower lane of another pool.
+func (f *flow) claimsHeld() bool {
+	t, l := f.tenant, f.lane
+	return t.registered() && (t.row.claimsCapped || (t.row.awaitsMemory && (l.rank > 0 || len(l.pool.lanes) == 1)))
+}
+
+// afterClaim holds the tenant's other jobs back if it has no memory for the next.
+func (s *State) afterClaim(f *flow) {
+	if s.featureLevel.has(splitBudget) {
+		s.reviewClaims(f.tenant)
+	} else if !s.memory.hasRoom(f.tenant.id, f.lane, claimTable, permitRowBytes) {
+		s.holdClaims(f.tenant, false, true)
+	}
+}
+
+// afterClaimEnd frees the tenant's jobs if they now fit. Without splitBudget, the end of any claim frees them.
+func (s *State) afterClaimEnd(t *tenant) {
+	if t.row.awaitsMemory {
+		s.reviewClaims(t)
+	} else {
+		s.holdClaims(t, false, false)
+	}
+}
+
+// recheckMemory frees the jobs of tenants that have room again. They take turns by the log index, which needs no cursor.
+func (s *State) recheckMemory(p *pool) {
+	for i := range min(p.awaitingMemory.Len(), memoryRechecks) {
+		t, _ := p.awaitingMemory.GetAt(int((s.index*memoryRechecks + uint64(i)) % uint64(p.awaitingMemory.Len())))
+		s.reviewClaims(t)
+	}
+}
+
+func (s *State) reviewClaims(t *tenant) {
+	lower, all := false, false
+	if s.memory.tight && t.jobs > 0 {
+		c := s.memory.check(t.id, nil)
+		c.lower = true
+		if !c.fitsAnotherJob() {
+			lower = c.waitingHelps(t)
+			c.lower = false
+			all = !c.fitsAnotherJob() && c.waitingHelps(t)
+		}
+	}
+	s.holdClaims(t, lower || all, all)
+}
+
+func (s *State) holdClaims(t *tenant, lower, all bool) {
+	if t.row.awaitsMemory == lower && t.row.claimsCapped == all {
+		return
+	}
+	row := s.writeTenant(t)
+	row.awaitsMemory, row.claimsCapped = lower, all
+	setOrDelete(t.pool.awaitingMemory, t, lower)
+	s.fair.markTenantDirty(t)
+}
+
+// fitsAnotherJob reports whether the tenant has room for one more claim, and for the handlers of all running jobs.
+func (c memoryCheck) fitsAnotherJob() bool {
+	const claimBytes = permitRowBytes + lastQueueBytes
+	bytes := claimBytes + handlerFactor*(c.held[claimTable]+claimBytes)
+	c.all[claimTable] += handlerFactor * (c.all[claimTable] - c.held[claimTable]) // other tenants' handlers
+	return c.fits(claimTable, bytes) && c.fits(keyValueTable, bytes) && c.fits(dedupeKeyTable, bytes)
+}
+
+// waitingHelps reports whether a tenant that lacks memory has a job that will end, or would have room once its keys have
+// expired. Otherwise it runs one job at a time, so that its backlog drains.
+func (c memoryCheck) waitingHelps(t *tenant) bool {
+	if t.holdings.claims.Rows > 0 {
+		return true
+	}
+	for _, k := range []memoryTable{keyValueTable, dedupeKeyTable} {
+		c.all[k], c.held[k] = c.all[k]-c.held[k], 0
+	}
+	return c.fitsAnotherJob()
+}

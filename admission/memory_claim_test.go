@@ -1,0 +1,154 @@
+package admission
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+	"time"
+)
+
+// expireKeys waits until the KEY values of tellWithBudget have been dropped.
+func (s *story) expireKeys() {
+	s.wait(time.Hour)
+	for range 10 {
+		s.wait(time.Second)
+	}
+}
+
+func (s *story) logIns(tenant string) func(string) bool {
+	return s.acquires(tenant, func(op *Acquire, id string) { withNewKey(op, id); op.RateOnly = true })
+}
+
+// The producer refills the backlog, every job fails nine times, and each run takes a permit with a new key.
+func TestAFullBacklogDrains(t *testing.T) {
+	s := tellWithBudget(t)
+	for s.held("acme") < testBudget/8 { // more than any tenant may have in each table
+		s.acquires("acme", func(op *Acquire, id string) { withNewKey(op, id); op.RateOnly = true })(fmt.Sprint(s.index))
+	}
+	s.untilRefused(s.schedules("acme", "code"))
+	s.untilRefused(s.schedules("globex", "code"))
+	s.do(Pause{Pool: "p", Kind: TargetTenant, Name: "globex"})
+	for s.pools.list[0].tenant("acme").jobs > 0 {
+		s.wait(2 * time.Millisecond)
+		claims := s.do(&NextDue{Pool: "p", MaxItems: 1000, WorkerID: strings.Repeat("w", 100)})[0].(*NextDueResult).Claims
+		if len(claims) == 0 {
+			t.Fatalf("nothing was claimed: %+v", s.Memory())
+		}
+		for _, c := range claims {
+			op := &Acquire{Pool: "p", Tenant: "acme", Cost: 1}
+			withNewKey(op, c.Key)
+			d := s.acquire(op)
+			if d.Shed != nil {
+				t.Fatalf("the handler's permit was shed: %+v", d.Shed)
+			}
+			s.release(d.Permit.Token)
+			s.release(c.Permit.Token, func(r *Release) {
+				if c.Attempt < 10 {
+					r.Outcome, r.FailureCode = OutcomeFailed, "http.503"
+				}
+			})
+		}
+		if use := s.Memory(); use.Used > testBudget+testBudget/reserveDivisor/2 {
+			t.Fatalf("the backlog grew: %+v", use)
+		}
+	}
+	s.wantWithinReserve()
+}
+
+func TestClaimsAreBoundedAndHoldUpNobody(t *testing.T) {
+	s := tellWithBudget(t)
+	s.untilRefused(s.schedules("acme", "code"))
+	claims := s.poll(1000)
+	if len(claims) < 200 || len(claims) > 300 || len(s.poll(1000)) > 0 {
+		t.Fatalf("%d claims, or more later: %+v", len(claims), s.Memory())
+	}
+	why, _ := s.Explain(s.t, s.w, &ExplainQuery{Request: Acquire{Pool: "p", Tenant: "acme"}, Lane: "urgent"})
+	if why.Shed == nil || why.Shed.Reason != TenantCap || why.Shed.Blocking[0].Name != memoryLimitName {
+		t.Errorf("explanation: %+v", why.Shed)
+	}
+	s.wantServed("globex")
+	want(s, "the other tenant's claims", len(s.poll(1000)), 1)
+	s.State = restored(t, s.State)
+	want(s, "claims after a restore", len(s.poll(1000)), 0)
+	for _, c := range claims[:10] {
+		s.release(c.Permit.Token)
+	}
+	if n := len(s.poll(1000)); n < 5 || n > 10 { // the other tenant has taken some room
+		t.Errorf("%d claims after ten releases", n)
+	}
+	s.wantWithinReserve()
+}
+
+func TestHandlersOfALargeBacklogGetTheirPermits(t *testing.T) {
+	for _, c := range []struct {
+		name       string
+		acceptedAt int64
+		keysPerJob int
+	}{
+		{"handlers leave more than their jobs took", testBudget, 3},
+		{"a backlog above the tenant's share", testBudget * 3 / 2, 1},
+		{"a backlog above the budget", testBudget * 3, 1},
+	} {
+		t.Run(c.name, func(t *testing.T) {
+			s := tellWithBudget(t)
+			s.do(SetMemoryBudget{c.acceptedAt})
+			s.untilRefused(s.schedules("acme", "")) // in the lane of its handlers' Acquires
+			s.do(SetMemoryBudget{testBudget})
+			s.State = restored(t, s.State)
+			for s.JobCount() > 0 {
+				claims := s.poll(20)
+				if len(claims) == 0 {
+					s.expireKeys()
+					claims = s.poll(20)
+				}
+				if len(claims) == 0 {
+					t.Fatalf("%d jobs stay: %+v", s.JobCount(), s.Memory())
+				}
+				for _, claim := range claims {
+					for i := range c.keysPerJob {
+						if !s.logIns("acme")(fmt.Sprint(claim.Key, i)) {
+							t.Fatalf("a handler was refused with %d jobs left: %+v", s.JobCount(), s.Memory())
+						}
+					}
+					s.release(claim.Permit.Token)
+				}
+			}
+			s.wantWithinReserve()
+		})
+	}
+}
+
+func TestUrgentJobsRunWhileLowerLanesWaitForKeysToExpire(t *testing.T) {
+	s := tellWithBudget(t)
+	s.plan(in(0, "acme", "first"), in(0, "acme", "second"))
+	s.untilRefused(s.logIns("acme"))
+	s.release(s.poll(1)[0].Permit.Token)
+	want(s, "claims in the lower lane", len(s.poll(5)), 0)
+	s.State = restored(t, s.State)
+	s.plan(JobSpec{Tenant: "acme", Key: "a", Category: "code"}, JobSpec{Tenant: "acme", Key: "b", Category: "code"})
+	claims := s.poll(5)
+	want(s, "claims in the top lane", len(claims), 2)
+	for _, c := range claims {
+		s.release(c.Permit.Token)
+	}
+	at, _ := s.State.Deadline()
+	want(s, "the next check", at.Sub(s.t), time.Second)
+	check(s, s.State)
+	s.expireKeys()
+	want(s, "claims after the keys have expired", len(s.poll(5)), 1)
+}
+
+func TestJobsRunOneAtATimeIfNoKeysWouldFreeMemory(t *testing.T) {
+	s := tellWithBudget(t)
+	s.plan(in(0, "acme", "1"), in(0, "acme", "2"), in(0, "acme", "3"))
+	for i := range 25 { // their permits leave no room for another tenant in the lower lane
+		s.untilRefused(s.acquires(fmt.Sprint("large", i), func(op *Acquire, _ string) { op.Category = "code" }))
+	}
+	for range 3 {
+		claims := s.poll(5)
+		if len(claims) != 1 {
+			t.Fatalf("%d claims, want one at a time", len(claims))
+		}
+		s.release(claims[0].Permit.Token)
+	}
+}
