@@ -233,7 +233,7 @@ func everyRow() []admission.Row {
 		admission.EditionRow{Pool: "p", Number: 1, Until: 2, Policy: fullPolicy().Pools[0], OpenLanes: 3},
 		admission.PutRow{Pool: "p", Tenant: fullPolicy().Pools[0].Defaults},
 		admission.TenantRow{
-			Num: 1, Pool: "p", ID: "t", Paused: true, IdleAt: 9, Spare: true, ClaimsCapped: true, Edition: 1, Buckets: []admission.BucketRow{bucket},
+			Num: 1, Pool: "p", ID: "t", Paused: true, IdleAt: 9, Spare: true, ClaimsCapped: true, AwaitsMemory: true, Edition: 1, Buckets: []admission.BucketRow{bucket},
 			Periods: []admission.BillingPeriod{{Bucket: "b", Start: 1, TopUp: 2, Refunded: 1}},
 			Sweep:   admission.SweepRow{Running: true, Tenant: 1, Key: "k", Occurrence: 2},
 		},
@@ -332,7 +332,7 @@ func TestRowsSurviveStorage(t *testing.T) {
 func TestHeadersSurviveStorage(t *testing.T) {
 	want := admission.Header{
 		Index: 1, T: 2, W: 3, LeaseOffset: 4, Epoch: 5, Grants: 6, Seq: 7, Pools: 8, Revision: 9, AppliedAt: 10, FeatureLevel: 2, Secret: "s",
-		Memory: admission.MemoryRow{Budget: 11, Inherited: 12},
+		Memory: admission.MemoryRow{Budget: 11, Inherited: 12, InheritedBacklog: 13, InheritedRest: 14},
 		Clock: admission.ClockRow{
 			Ahead: -1, JumpedAt: 2, Back: 3, RepairAt: 4, Since: 5, Seq: 6,
 			Sweep: admission.SweepRow{Running: true, Tenant: 1, Key: "k", Occurrence: 2},
