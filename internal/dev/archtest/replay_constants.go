@@ -106,20 +106,21 @@ func parsePins(text string) pins {
 	return found
 }
 
-// without returns the values that other lacks. A value that occurs twice must occur twice in other too.
-func (p pins) without(other pins) pins {
-	rest := pins{}
+// without removes other's values from p, and returns the rest and those of other's that p lacks. They must occur in the
+// same order, so that two numbers cannot change places, but others may lie between them.
+func (p pins) without(other pins) (rest, lacking pins) {
+	rest, lacking = pins{}, maps.Clone(other)
 	for name, values := range p {
-		unmatched := slices.Clone(other[name])
 		for _, value := range values {
-			if i := slices.Index(unmatched, value); i >= 0 {
-				unmatched = slices.Delete(unmatched, i, i+1)
+			if len(lacking[name]) > 0 && lacking[name][0] == value {
+				lacking[name] = lacking[name][1:]
 			} else {
 				rest[name] = append(rest[name], value)
 			}
 		}
 	}
-	return rest
+	maps.DeleteFunc(lacking, func(_ string, values []string) bool { return len(values) == 0 })
+	return rest, lacking
 }
 
 // String returns the lines that parsePins reads, sorted by name.

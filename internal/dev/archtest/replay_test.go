@@ -61,12 +61,12 @@ func TestFrozenConstants(t *testing.T) {
 			t.Fatal(err)
 		}
 		pinned := parsePins(string(text))
-		lost := pinned.without(unpinned)
+		rest, lost := unpinned.without(pinned)
 		for _, name := range slices.Sorted(maps.Keys(lost)) {
 			t.Errorf("%s has %v, but the logs of level %d need %v: keep that value for them, or if it has only moved, change its name in %s",
-				name, today[name], release.Level, lost[name], path)
+				name, today[name], release.Level, pinned[name], path)
 		}
-		unpinned = unpinned.without(pinned)
+		unpinned = rest
 	}
 }
 
@@ -99,7 +99,8 @@ replay.square.area 4
 	if got.String() != want {
 		t.Errorf("got:\n%swant:\n%s", got, want)
 	}
-	if lost := parsePins("replay.Apply 3 3 3\nreplay.batch 400\nreplay.box.size 16").without(got); lost.String() != "replay.Apply 3\nreplay.batch 400\n" {
+	_, lost := got.without(parsePins("replay.Apply 3 36h0m0s 3\nreplay.batch 400\nreplay.box.size 16"))
+	if lost.String() != "replay.Apply 3\nreplay.batch 400\n" {
 		t.Errorf("the sample lacks:\n%s", lost)
 	}
 }
