@@ -112,7 +112,7 @@ func (s *State) trimOccurrences(e *dueJob) {
 // limit or of its memory; see lane.allowance.
 func (f *flow) overJobLimit() bool {
 	p, l := f.tenant.pool, f.lane
-	return p.jobs > l.allowance(p.limits.Entries) || f.tenant.jobs > l.allowance(p.limits.EntriesPerTenant) ||
+	return l.fullFor(f.tenant.jobs-1, p.jobs-1, p.limits.Entries, &p.mostJobs) || f.tenant.jobs > l.allowance(p.limits.EntriesPerTenant) ||
 		!p.memory.hasRoom(f.tenant.id, l, jobTable, 1)
 }
 

@@ -350,3 +350,16 @@ func TestOversizedEntriesDieInBoundedSteps(t *testing.T) {
 		})
 	}
 }
+
+func TestAFullPoolKeepsASmallTenantsDeadOccurrences(t *testing.T) {
+	s := tell(t, PoolPolicy{Limits: LimitsPolicy{Entries: 10, EntriesPerTenant: 10}})
+	for i := range 10 {
+		s.plan(in(time.Hour, "large", fmt.Sprint(i)))
+	}
+	s.plan(JobSpec{Tenant: "small", Key: "k", Relative: true, Every: time.Minute})
+	for range 3 {
+		s.release(s.poll(1)[0].Permit.Token, with(OutcomeDead))
+		s.wait(time.Minute)
+	}
+	want(t, "dead letters", s.pool().deadLetters.Len(), 3)
+}

@@ -85,15 +85,18 @@ func (l *lives) keepOne(newest *life) {
 func (l *lives) trim(h *history, occurrence *life) {
 	p := h.pools.byName(occurrence.pool)
 	lane, all, own := p.lane(occurrence.lane), int64(0), int64(0)
+	holders := map[string]bool{}
 	for key := range l.entries {
 		if key.pool == occurrence.pool {
 			all++
+			holders[key.tenant] = true
 			if key.tenant == occurrence.tenant {
 				own++
 			}
 		}
 	}
-	if all <= lane.allowance(p.limits.Entries) && own <= lane.allowance(p.limits.EntriesPerTenant) {
+	belowShare := h.featureLevel.has(shareCounts) && (own-1)*int64(len(holders)) < lane.allowance(p.limits.Entries)
+	if (all <= lane.allowance(p.limits.Entries) || belowShare) && own <= lane.allowance(p.limits.EntriesPerTenant) {
 		return
 	}
 	for _, x := range l.graves[occurrence.pool] {

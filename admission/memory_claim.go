@@ -3,15 +3,14 @@ package admission
 // This file holds back a tenant's claims when memory is short. A job's handler may take permits, and leave KEY values and
 // dedupe keys. If those Acquires were refused, the job would use up its attempts, so it is better not to start it.
 //
-// Each running job therefore counts as several times its size. When another would not fit, the tenant's jobs wait until some
-// end, or until its keys expire. Lower lanes stop first (tenantRow.awaitsMemory), and then all (tenantRow.claimsCapped).
+// Each running job therefore counts as several times its size. When another would not fit, the tenant's other jobs wait
+// until one ends. Lower lanes stop first (tenantRow.awaitsMemory), and then all (tenantRow.claimsCapped).
+//
+// A tenant without a running job is never held, so its backlog drains. The engine cannot know whether a handler will add
+// anything, and other traffic may keep the tenant's memory full for ever.
 
-const (
-	// handlerFactor is how many times its own size a claim keeps free for its handler, which makes about 3 KB.
-	handlerFactor = 3
-	// memoryRechecks bounds a pool's tenants that await memory and are checked again in one log entry.
-	memoryRechecks = 16
-)
+// handlerFactor is how many times its own size a claim keeps free for its handler, which makes about 3 KB.
+const handlerFactor = 3
 
 // claimsHeld reports whether the flow's jobs are held for lack of memory. A pool's only lane stops with the lower lanes,
 // because its handlers may take permits in a lower lane of another pool.
@@ -38,26 +37,16 @@ func (s *State) afterClaimEnd(t *tenant) {
 	}
 }
 
-// recheckMemory frees the jobs of tenants that have room again. They take turns by the log index, which needs no cursor.
-func (s *State) recheckMemory(p *pool) {
-	for i := range min(p.awaitingMemory.Len(), memoryRechecks) {
-		t, _ := p.awaitingMemory.GetAt(int((s.index*memoryRechecks + uint64(i)) % uint64(p.awaitingMemory.Len())))
-		s.reviewClaims(t)
-	}
-}
-
 func (s *State) reviewClaims(t *tenant) {
 	lower, all := false, false
-	if s.memory.tight && t.jobs > 0 {
+	if s.memory.tight && t.holdings.claims.Rows > 0 {
 		c := s.memory.check(t.id, nil)
 		c.lower = true
-		if !c.fitsAnotherJob() {
-			lower = c.waitingHelps(t)
-			c.lower = false
-			all = !c.fitsAnotherJob() && c.waitingHelps(t)
-		}
+		lower = !c.fitsAnotherJob()
+		c.lower = false
+		all = lower && !c.fitsAnotherJob()
 	}
-	s.holdClaims(t, lower || all, all)
+	s.holdClaims(t, lower, all)
 }
 
 func (s *State) holdClaims(t *tenant, lower, all bool) {
@@ -66,7 +55,6 @@ func (s *State) holdClaims(t *tenant, lower, all bool) {
 	}
 	row := s.writeTenant(t)
 	row.awaitsMemory, row.claimsCapped = lower, all
-	setOrDelete(t.pool.awaitingMemory, t, lower)
 	s.fair.markTenantDirty(t)
 }
 
@@ -76,16 +64,4 @@ func (c memoryCheck) fitsAnotherJob() bool {
 	bytes := claimBytes + handlerFactor*(c.held[claimTable]+claimBytes)
 	c.all[claimTable] += handlerFactor * (c.all[claimTable] - c.held[claimTable]) // other tenants' handlers
 	return c.fits(claimTable, bytes) && c.fits(keyValueTable, bytes) && c.fits(dedupeKeyTable, bytes)
-}
-
-// waitingHelps reports whether a tenant that lacks memory has a job that will end, or would have room once its keys have
-// expired. Otherwise it runs one job at a time, so that its backlog drains.
-func (c memoryCheck) waitingHelps(t *tenant) bool {
-	if t.holdings.claims.Rows > 0 {
-		return true
-	}
-	for _, k := range []memoryTable{keyValueTable, dedupeKeyTable} {
-		c.all[k], c.held[k] = c.all[k]-c.held[k], 0
-	}
-	return c.fitsAnotherJob()
 }

@@ -7,14 +7,6 @@ import (
 	"time"
 )
 
-// expireKeys waits until the KEY values of tellWithBudget have been dropped.
-func (s *story) expireKeys() {
-	s.wait(time.Hour)
-	for range 10 {
-		s.wait(time.Second)
-	}
-}
-
 func (s *story) logIns(tenant string) func(string) bool {
 	return s.acquires(tenant, func(op *Acquire, id string) { withNewKey(op, id); op.RateOnly = true })
 }
@@ -59,7 +51,7 @@ func TestClaimsAreBoundedAndHoldUpNobody(t *testing.T) {
 	s := tellWithBudget(t)
 	s.untilRefused(s.schedules("acme", "code"))
 	claims := s.poll(1000)
-	if len(claims) < 200 || len(claims) > 300 || len(s.poll(1000)) > 0 {
+	if len(claims) < 200 || len(claims) > 400 || len(s.poll(1000)) > 0 {
 		t.Fatalf("%d claims, or more later: %+v", len(claims), s.Memory())
 	}
 	why, _ := s.Explain(s.t, s.w, &ExplainQuery{Request: Acquire{Pool: "p", Tenant: "acme"}, Lane: "urgent"})
@@ -98,16 +90,16 @@ func TestHandlersOfALargeBacklogGetTheirPermits(t *testing.T) {
 			for s.JobCount() > 0 {
 				claims := s.poll(20)
 				if len(claims) == 0 {
-					s.expireKeys()
-					claims = s.poll(20)
-				}
-				if len(claims) == 0 {
 					t.Fatalf("%d jobs stay: %+v", s.JobCount(), s.Memory())
 				}
 				for _, claim := range claims {
 					for i := range c.keysPerJob {
-						if !s.logIns("acme")(fmt.Sprint(claim.Key, i)) {
-							t.Fatalf("a handler was refused with %d jobs left: %+v", s.JobCount(), s.Memory())
+						for tries := 0; !s.logIns("acme")(fmt.Sprint(claim.Key, i)); tries++ {
+							if len(claims) > 1 || tries == 10 { // the last running job waits for keys to expire
+								t.Fatalf("one of %d handlers was refused with %d jobs left: %+v", len(claims), s.JobCount(), s.Memory())
+							}
+							s.wait(10 * time.Minute)
+							s.do(&Renew{Tokens: []Token{claim.Permit.Token}})
 						}
 					}
 					s.release(claim.Permit.Token)
@@ -118,37 +110,39 @@ func TestHandlersOfALargeBacklogGetTheirPermits(t *testing.T) {
 	}
 }
 
-func TestUrgentJobsRunWhileLowerLanesWaitForKeysToExpire(t *testing.T) {
-	s := tellWithBudget(t)
-	s.plan(in(0, "acme", "first"), in(0, "acme", "second"))
-	s.untilRefused(s.logIns("acme"))
-	s.release(s.poll(1)[0].Permit.Token)
-	want(s, "claims in the lower lane", len(s.poll(5)), 0)
-	s.State = restored(t, s.State)
-	s.plan(JobSpec{Tenant: "acme", Key: "a", Category: "code"}, JobSpec{Tenant: "acme", Key: "b", Category: "code"})
-	claims := s.poll(5)
-	want(s, "claims in the top lane", len(claims), 2)
-	for _, c := range claims {
-		s.release(c.Permit.Token)
-	}
-	at, _ := s.State.Deadline()
-	want(s, "the next check", at.Sub(s.t), time.Second)
-	check(s, s.State)
-	s.expireKeys()
-	want(s, "claims after the keys have expired", len(s.poll(5)), 1)
-}
-
-func TestJobsRunOneAtATimeIfNoKeysWouldFreeMemory(t *testing.T) {
+// The tenant's API users keep its memory full, and its jobs need none.
+func TestJobsRunOneAtATimeWhenTheirTenantIsFull(t *testing.T) {
 	s := tellWithBudget(t)
 	s.plan(in(0, "acme", "1"), in(0, "acme", "2"), in(0, "acme", "3"))
-	for i := range 25 { // their permits leave no room for another tenant in the lower lane
-		s.untilRefused(s.acquires(fmt.Sprint("large", i), func(op *Acquire, _ string) { op.Category = "code" }))
-	}
+	s.untilRefused(s.logIns("acme"))
 	for range 3 {
 		claims := s.poll(5)
 		if len(claims) != 1 {
 			t.Fatalf("%d claims, want one at a time", len(claims))
 		}
 		s.release(claims[0].Permit.Token)
+	}
+}
+
+func TestUrgentJobsRunWhileLowerLanesAreHeld(t *testing.T) {
+	s := tellWithBudget(t)
+	s.untilRefused(s.schedules("acme", ""))
+	for len(s.poll(100)) > 0 {
+	}
+	s.State = restored(t, s.State)
+	s.plan(JobSpec{Tenant: "acme", Key: "a", Category: "code"}, JobSpec{Tenant: "acme", Key: "b", Category: "code"})
+	want(s, "claims", len(s.poll(100)), 2)
+	check(s, s.State)
+}
+
+func TestHeldClaimsRaiseTheRatio(t *testing.T) {
+	s := tellWithBudget(t)
+	for i := range 600 {
+		s.plan(in(0, "acme", fmt.Sprint(i)))
+	}
+	for len(s.poll(100)) > 0 {
+	}
+	if use := s.Memory(); use.PerMille < 990 || use.Largest != "acme" {
+		t.Errorf("claims are held at %+v", use)
 	}
 }

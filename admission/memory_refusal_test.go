@@ -265,6 +265,46 @@ func TestABacklogFromLevel10RefusesNothingElse(t *testing.T) {
 	}
 }
 
+func TestATenantsCampaignLeavesItsUsersTheirRoom(t *testing.T) {
+	s := tellWithBudget(t)
+	for s.held("acme") < testBudget*4/10 {
+		s.logIns("acme")(fmt.Sprint(s.index))
+	}
+	s.untilRefused(s.schedules("acme", ""))
+	if n := s.untilRefused(s.logIns("acme")); n < 200 {
+		t.Errorf("only %d more users were served: %+v", n, s.Memory())
+	}
+	s.wantServed("globex")
+}
+
+// The provider is down for longer than the retries last.
+func TestDeadLettersLeaveTheReserveFree(t *testing.T) {
+	s := tellWithBudget(t)
+	for i := range 21 {
+		s.untilRefused(s.schedules(fmt.Sprint("large", i), ""))
+	}
+	for claims := s.poll(100); len(claims) > 0; claims = s.poll(100) {
+		for _, c := range claims {
+			s.release(c.Permit.Token, with(OutcomeDead))
+		}
+	}
+	if n := s.untilRefused(s.schedules("shop", "code")); n < 10 {
+		t.Errorf("a small tenant could schedule only %d urgent jobs: %+v", n, s.Memory())
+	}
+}
+
+func TestPausedGroupsStopBeforeTheyUseUpMemory(t *testing.T) {
+	s := tellWithBudget(t)
+	s.do(ApplyPolicy{ExpectedRevision: AnyRevision, Force: true, Policy: Policy{Pools: []PoolPolicy{{Name: "p", Limits: LimitsPolicy{PausedGroups: 4000}}}}})
+	for i := range 100 {
+		for n := 0; s.do(Pause{Pool: "p", Kind: TargetGroup, Tenant: fmt.Sprint(i), Name: fmt.Sprint(n)})[0].(*PauseResult).Err == nil; n++ {
+		}
+	}
+	if use := s.Memory(); use.Used > testBudget*3/4 {
+		t.Errorf("paused groups take more than their part: %+v", use)
+	}
+}
+
 func TestJobsDedupeKeysCountAsBacklog(t *testing.T) {
 	s := tellWithBudget(t)
 	s.untilRefused(func(id string) bool {

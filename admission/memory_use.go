@@ -27,16 +27,27 @@ func (s *State) Memory() MemoryUse {
 	if m.Budget == 0 {
 		return use
 	}
-	nearest := int64(-1)
-	for part := range partCount {
-		c := m.check(m.largest[part], nil)
-		c.lower = true
-		at := c.limit(part, 0)
-		if perMille := at.Used * 1000 / max(at.Capacity-at.Reserve, 1); perMille > nearest {
-			nearest, use.Largest, use.LargestBytes = perMille, m.largest[part], at.Used
+	nearest, split := int64(-1), m.featureLevel.has(splitBudget)
+	needs := func(b *tableBytes, part memoryPart) int64 {
+		switch {
+		case !split:
+			return b.kept()
+		case part == restPart:
+			return b.in(part) + handlerFactor*b[claimTable]
 		}
-		if m.featureLevel.has(splitBudget) {
-			use.PerMille = max(use.PerMille, all.in(part)*1000/max(belowTopLane(all.room(part, m.Budget)), 1))
+		return b.in(part)
+	}
+	for part := range partCount {
+		for _, id := range m.largest { // the tenant with the largest backlog may have the most claims
+			c := m.check(id, nil)
+			c.lower = true
+			at := c.limit(part, 0)
+			if perMille := needs(&c.held, part) * 1000 / max(at.Capacity-at.Reserve, 1); perMille > nearest {
+				nearest, use.Largest, use.LargestBytes = perMille, id, at.Used
+			}
+		}
+		if split {
+			use.PerMille = max(use.PerMille, needs(&all, part)*1000/max(belowTopLane(all.room(part, m.Budget)), 1))
 		}
 	}
 	names, allowed := m.namesAllowance(&all)

@@ -14,9 +14,13 @@ type Occupancy = occupancy.Table
 // TableLimit returns the limit of a shared table with that many rows.
 func TableLimit(rows int64) occupancy.Limit { return occupancy.LimitOf(rows) }
 
+// sharesCounts reports whether a full table accepts rows from every tenant below an equal share. Some rows, such as a
+// paused group or a late cost's KEY value, are never refused for memory, so that holds only while memory lasts.
+func (p *pool) sharesCounts() bool { return p.featureLevel.has(shareCounts) && !p.memory.restFull }
+
 // tableLimit returns the size limit of a shared table in which no rows are reserved for the top lane.
 func (p *pool) tableLimit(rows int64) occupancy.Limit {
-	if !p.featureLevel.has(shareCounts) {
+	if !p.sharesCounts() {
 		return p.cappedTableLimit(rows)
 	}
 	return occupancy.LimitOf(rows).Shared()
@@ -33,8 +37,9 @@ func (p *pool) cappedTableLimit(rows int64) occupancy.Limit {
 // tableLimit returns the size limit of a shared table for a request in this lane. Lower lanes leave a tenth of the rows
 // to the top lane; see allowance.
 func (l *lane) tableLimit(rows int64) occupancy.Limit {
-	if l.rank == 0 || l.pool.featureLevel.has(shareCounts) || !l.pool.featureLevel.has(tableOverflow) {
-		return l.pool.tableLimit(l.allowance(rows))
+	p := l.pool
+	if l.rank == 0 || p.sharesCounts() || !p.featureLevel.has(tableOverflow) {
+		return p.tableLimit(l.allowance(rows))
 	}
 	return occupancy.LimitOf(rows).LeavingTenth()
 }

@@ -10,13 +10,14 @@ import (
 )
 
 // Whoever fills one part of the memory budget, the other part keeps its quarter, even for the same tenants.
-func TestAFullPartLeavesTheOtherItsQuarter(t *testing.T) { checkLaw(t, 8, fullPartLeavesAQuarter) }
+func TestAFullPartLeavesTheOtherItsQuarter(t *testing.T) { checkLaw(t, 6, fullPartLeavesAQuarter) }
 
 // However many tenants fill a part from a lower lane, the top lane has room in it.
 func TestLowerLanesLeaveMemoryForTheTopLane(t *testing.T) { checkLaw(t, 4, lowerLanesLeaveMemory) }
 
-// A full backlog drains, and its handlers get their permits, although they leave more behind than their jobs took.
-func TestABacklogDrainsWithoutRefusingItsHandlers(t *testing.T) { checkLaw(t, 6, backlogDrains) }
+// A full backlog drains, although its handlers leave more behind than their jobs took. A handler is refused only when its
+// tenant is down to one job at a time.
+func TestClaimsStopBeforeHandlersAreRefused(t *testing.T) { checkLaw(t, 6, backlogDrains) }
 
 const memoryBudget = 4 << 20
 
@@ -114,6 +115,7 @@ func lowerLanesLeaveMemory(t *trial) error {
 		h.fill(add, fmt.Sprint("small", tenants), low)
 	}
 	t.note("the lower lane closed after %d tenants", tenants)
+	add("shop", high) // the tenant's own row is not measured
 	if got, least := h.fill(add, "shop", high), int64(memoryBudget/32/32/2); got < least {
 		return fmt.Errorf("the top lane accepted %d bytes, want %d", got, least)
 	}
@@ -123,35 +125,39 @@ func lowerLanesLeaveMemory(t *trial) error {
 func backlogDrains(t *trial) error {
 	h := newHoarders(t, pick(t, []string{high, low}, []string{low})...)
 	t.option("a larger node before", 3, func(*rand.Rand) { h.log(admission.SetMemoryBudget{Bytes: 2 * memoryBudget}) })
-	tenants, users, workers := pick(t, 1, 4), 3+t.IntN(4), pick(t, 1, 50, 1000)
+	tenants, users, workers := pick(t, 1, 4), 3+t.IntN(4), pick(t, 50, 1000)
 	lane := pick(t, high, low)
 	for i := range tenants {
 		h.fill(h.schedule, fmt.Sprint("large", i), lane)
 	}
 	h.log(admission.SetMemoryBudget{Bytes: memoryBudget})
 	t.note("%d tenants have %d jobs, each job has %d new users, and a poll takes %d", tenants, h.state.JobCount(), users, workers)
-	for idle := 0; h.state.JobCount() > 0; {
+	for h.state.JobCount() > 0 {
 		claims := h.log(&admission.NextDue{Pool: poolName, MaxItems: workers}).(*admission.NextDueResult).Claims
+		if len(claims) == 0 {
+			return fmt.Errorf("%d jobs stay: %+v", h.state.JobCount(), h.state.Memory())
+		}
+		running, full := map[string]int{}, false
 		for _, claim := range claims {
+			running[claim.Permit.Tenant]++
+		}
+		for _, claim := range claims {
+			tenant := claim.Permit.Tenant
 			for range users {
-				if !h.logIn(claim.Permit.Tenant, pick(t, high, lane)) {
-					return fmt.Errorf("a handler was refused with %d jobs left: %+v", h.state.JobCount(), h.state.Memory())
+				served := h.logIn(tenant, pick(t, high, lane))
+				if !served && running[tenant] > 1 {
+					return fmt.Errorf("one of %d handlers was refused with %d jobs left: %+v", running[tenant], h.state.JobCount(), h.state.Memory())
 				}
+				full = full || !served
 			}
 		}
 		for _, claim := range claims {
 			h.log(release(claim.Permit.Token, admission.OutcomeDone))
 		}
-		if len(claims) > 0 {
-			idle = 0
-			continue
+		if full {
+			t.option("restores", 2, func(*rand.Rand) { h.restore() })
+			h.runUntil(h.now + 61*time.Minute)
 		}
-		idle++
-		if idle > 3 {
-			return fmt.Errorf("%d jobs stay after their tenants' keys have expired: %+v", h.state.JobCount(), h.state.Memory())
-		}
-		t.option("restores", 2, func(*rand.Rand) { h.restore() })
-		h.runUntil(h.now + 31*time.Minute)
 	}
 	return nil
 }

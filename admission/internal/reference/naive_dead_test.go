@@ -92,7 +92,8 @@ func (n *naive) bury(p *naivePool, e *naiveEntry, from admission.Wall) {
 
 // crowded says whether there are more entries than may be scheduled where this one is.
 func (p *naivePool) crowded(e *naiveEntry) bool {
-	return int64(len(p.entries)) > p.part(e.lane, p.policy.Limits.Entries) ||
+	others := ownersOf(deleteIf(p.entries, func(x *naiveEntry) bool { return x == e }), func(x *naiveEntry) string { return x.tenant })
+	return p.crowdedFor(e.lane, others, e.tenant, p.policy.Limits.Entries) ||
 		p.entriesOf(e.tenant) > p.part(e.lane, p.policy.Limits.EntriesPerTenant)
 }
 
