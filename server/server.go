@@ -41,6 +41,8 @@ import (
 const (
 	maxReceiveBytes = 4 << 20
 	maxHeaderBytes  = 16 << 10
+	// readBufferBytes is held by each connection, however idle. gRPC's default of 32 KiB would double what one costs.
+	readBufferBytes = 4 << 10
 	// streamWorkers is the number of reused handler goroutines, which saves growing a new stack for
 	// each call. Further calls, such as long polls, get a goroutine each.
 	streamWorkers = 256
@@ -186,6 +188,7 @@ func transportLimits() []grpc.ServerOption {
 		grpc.ForceServerCodecV2(newMarkingCodec()),
 		grpc.MaxRecvMsgSize(maxReceiveBytes),
 		grpc.MaxHeaderListSize(maxHeaderBytes),
+		grpc.ReadBufferSize(readBufferBytes),
 		grpc.MaxConcurrentStreams(limiter.MaxStreams),
 		grpc.StaticStreamWindowSize(streamWindow),
 		grpc.StaticConnWindowSize(connectionWindow),

@@ -22,15 +22,13 @@ type apiAccess struct {
 
 // apiHandler returns the JSON API that the node's configuration calls for.
 func (n *Node) apiHandler() http.Handler {
-	// Long polls may use only half of the HTTP connections, so that releases and probes still get through.
-	maxWaiting := n.httpLimit / 2
 	switch {
 	case n.cfg.HTTPReadOnly != nil && *n.cfg.HTTPReadOnly:
 		return n.server.HTTP(n.security.httpGuard)
 	case n.security.httpGuard == nil:
-		return n.server.OpenHTTPAPI(n.adminToken.Secret, maxWaiting)
+		return n.server.OpenHTTPAPI(n.adminToken.Secret, n.ports.httpWaits)
 	}
-	return n.server.HTTPAPI(n.security.httpGuard, maxWaiting)
+	return n.server.HTTPAPI(n.security.httpGuard, n.ports.httpWaits)
 }
 
 func (a *apiAccess) ServeHTTP(w http.ResponseWriter, r *http.Request) {

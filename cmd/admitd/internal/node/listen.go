@@ -25,17 +25,34 @@ const (
 	// fewestConnections is the minimum connection limit of the gRPC port, however low the open file
 	// limit is.
 	fewestConnections = 16
+	// memoryPerConnection is how much of Go's memory limit a node needs for each connection of a port. An idle connection
+	// with TLS holds 32 KB on the gRPC port and 26 KB on the HTTP port, so a full port takes up to a fifth of the memory.
+	//
+	// It must leave more connections than the server lets calls stay open, which is about one for each 200 KB. A full port
+	// makes room only by closing idle connections, so long polls could otherwise lock out followers and operators.
+	memoryPerConnection = 160_000
 )
 
-// grpcConnections returns the connection limit of the gRPC port. files is the process's open file
-// limit, and elsewhere is the sum of the other ports' limits. Connections beyond the limit wait
-// until others close.
-func grpcConnections(files, elsewhere uint64) int {
-	others := spareFiles + elsewhere
-	if files < others+fewestConnections {
-		return fewestConnections
+// portLimits are the limits of the API's ports. Further connections wait, or replace idle ones.
+type portLimits struct {
+	grpc, http int
+	// httpWaits limits the HTTP calls that may wait, so that releases and probes still get a connection.
+	httpWaits int
+}
+
+// newPortLimits derives the limits from the open file limit, and from Go's memory limit unless that is 0.
+func newPortLimits(files uint64, memory int64, clustered bool) portLimits {
+	open := int(min(files, math.MaxInt32))
+	http := min(max(open/8, minHTTPConnections), maxHTTPConnections)
+	grpc := open - spareFiles - http
+	if clustered {
+		grpc -= peerConnections
 	}
-	return int(min(files-others, math.MaxInt32))
+	fit := math.MaxInt32
+	if memory > 0 {
+		fit = max(int(memory/memoryPerConnection), minHTTPConnections)
+	}
+	return portLimits{grpc: min(max(grpc, fewestConnections), fit), http: min(http, fit), httpWaits: min(http/2, fit-fit/4)}
 }
 
 // listen opens all of the node's ports. It is the first step of Start, because a port that is in
@@ -50,15 +67,12 @@ func (n *Node) listen(context.Context) (err error) {
 	if err := syscall.Getrlimit(syscall.RLIMIT_NOFILE, &files); err != nil {
 		return fmt.Errorf("read the open file limit: %w", err)
 	}
-	n.httpLimit = int(min(max(files.Cur/8, minHTTPConnections), maxHTTPConnections))
-	elsewhere := uint64(n.httpLimit)
-	if n.cfg.Clustered() {
-		elsewhere += peerConnections
-	}
-	if n.grpcListener, err = n.listenOn("grpc_addr", n.cfg.GRPCAddr, saturation.Connections, grpcConnections(files.Cur, elsewhere)); err != nil {
+	n.ports = newPortLimits(files.Cur, memoryLimit(), n.cfg.Clustered())
+	n.grpcListener, err = n.listenOn("grpc_addr", n.cfg.GRPCAddr, saturation.Connections, n.ports.grpc)
+	if err != nil {
 		return err
 	}
-	n.httpListener, err = n.listenOn("http_addr", n.cfg.HTTPAddr, saturation.HTTPConnections, n.httpLimit)
+	n.httpListener, err = n.listenOn("http_addr", n.cfg.HTTPAddr, saturation.HTTPConnections, n.ports.http)
 	if err != nil || !n.cfg.Clustered() {
 		return err
 	}

@@ -43,9 +43,8 @@ type Node struct {
 	// adminToken is nil if the node has a tokens file.
 	adminToken *AdminToken
 	// api is nil until the server exists.
-	api atomic.Pointer[apiAccess]
-	// httpLimit is the connection limit of httpListener.
-	httpLimit int
+	api   atomic.Pointer[apiAccess]
+	ports portLimits
 
 	grpcListener net.Listener
 	httpListener net.Listener
