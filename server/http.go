@@ -6,6 +6,7 @@ import (
 	"net"
 	"net/http"
 	"path"
+	"regexp"
 	"strings"
 	"time"
 
@@ -33,6 +34,9 @@ const (
 	uiTimeout        = 10 * time.Second
 	httpWriteTimeout = 20 * time.Second
 )
+
+// compression matches the content codings that compress a body.
+var compression = regexp.MustCompile(`(?i)\b(gzip|deflate|br|zstd|compress)\b`)
 
 // uiMethods are the reads that the web UI needs.
 var uiMethods = map[string]bool{
@@ -175,13 +179,16 @@ func (h *httpAPI) serve(w http.ResponseWriter, r *http.Request, method string) e
 	ctx, cancel := context.WithTimeout(context.WithValue(incoming(r), errorCaptureKey{}, capture), timeout)
 	defer cancel()
 	r = r.Clone(ctx)
-	// The API ignores media type parameters and Content-Encoding; connect would reject them.
+	if coding := compression.FindString(r.Header.Get("Content-Encoding")); coding != "" {
+		return invalidRequest("Content-Encoding is " + coding + ", but compressed bodies are not supported; send plain JSON")
+	}
+	// The API ignores media type parameters and any other Content-Encoding, such as UTF-8; connect would reject them.
 	r.Header.Set("Content-Type", "application/json")
 	r.Header.Del("Content-Encoding")
 	if r.URL.Path == envoyJSONPath {
 		return h.serveEnvoyJSON(w, r)
 	}
-	wait, err := h.enterUpload(ctx, method, r.ContentLength)
+	wait, err := h.enterUpload(ctx, method, r)
 	if err != nil {
 		return err
 	}

@@ -370,6 +370,9 @@ func receiveError(err error) error {
 	return status.Errorf(codes.Internal, "receive the request: %v", err)
 }
 
+// errTooLargeDecompressed is tooLargeError for a compressed request, whose full size is never learned.
+var errTooLargeDecompressed = status.Errorf(codes.ResourceExhausted, "the request is larger than max %d after decompression; send fewer items", maxReceiveBytes)
+
 // tooLargeError has the code that gRPC gives to other methods' requests of that size.
 func tooLargeError(size int) error {
 	return status.Errorf(codes.ResourceExhausted, "the request has %d bytes, larger than max %d; send fewer items", size, maxReceiveBytes)

@@ -1,9 +1,13 @@
 package server
 
 import (
+	"bytes"
 	"context"
 	"encoding/binary"
+	"fmt"
+	"io"
 	"net"
+	"net/http"
 
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/encoding"
@@ -30,9 +34,33 @@ func (w waitLimit) enterUpload(ctx context.Context, size int) (limiter.Wait, err
 	return w.enter(ctx, streamsTenant+host, requestCopies*size)
 }
 
-// enterUpload counts a request by its Content-Length.
-func (h *httpAPI) enterUpload(ctx context.Context, method string, size int64) (limiter.Wait, error) {
-	if !uploadMethods[method] || size <= largeRequestBytes {
+// readUnsized reads a request whose size is not known beforehand, up to one byte more than the largest allowed. Once it
+// proves to be large, it counts as the largest allowed. A small one never counts, or a client that compresses every call
+// could make only a few at once. The caller must leave the wait, also after an error. readError wraps an error of r.
+func (w waitLimit) readUnsized(ctx context.Context, r io.Reader, readError func(error) error) ([]byte, limiter.Wait, error) {
+	start, err := io.ReadAll(io.LimitReader(r, largeRequestBytes+1))
+	if err != nil {
+		return nil, limiter.Wait{}, readError(err)
+	}
+	if len(start) <= largeRequestBytes {
+		return start, limiter.Wait{}, nil
+	}
+	wait, err := w.enterUpload(ctx, maxReceiveBytes)
+	if err != nil {
+		return nil, wait, err
+	}
+	whole, err := io.ReadAll(io.LimitReader(io.MultiReader(bytes.NewReader(start), r), maxReceiveBytes+1))
+	if err != nil {
+		return nil, wait, readError(err)
+	}
+	return whole, wait, nil
+}
+
+// enterUpload counts a request by its Content-Length. It first reads a body that has none into memory, so that it
+// counts as the largest allowed only until its size is known.
+func (h *httpAPI) enterUpload(ctx context.Context, method string, r *http.Request) (limiter.Wait, error) {
+	unsized := r.ContentLength < 0
+	if !uploadMethods[method] || (!unsized && r.ContentLength <= largeRequestBytes) {
 		return limiter.Wait{}, nil
 	}
 	if guard := h.gate.guard; guard != nil {
@@ -40,7 +68,16 @@ func (h *httpAPI) enterUpload(ctx context.Context, method string, size int64) (l
 			ctx = context.WithValue(ctx, identityKey{}, id)
 		}
 	}
-	return h.server.api.waits.enterUpload(ctx, int(min(size, maxReceiveBytes)))
+	waits := h.server.api.waits
+	if unsized {
+		body, wait, err := waits.readUnsized(ctx, r.Body, func(err error) error { return invalidRequest(fmt.Sprintf("read the body: %v", err)) })
+		waits.Leave(wait)
+		if err != nil {
+			return limiter.Wait{}, err
+		}
+		r.Body, r.ContentLength = io.NopCloser(bytes.NewReader(body)), int64(len(body))
+	}
+	return waits.enterUpload(ctx, int(min(r.ContentLength, maxReceiveBytes)))
 }
 
 // messageReader is the part of grpc-go's transport stream that RecvMsg uses. RecvMsg itself reveals a message's size
@@ -51,13 +88,12 @@ type messageReader interface {
 	Read(n int) (mem.BufferSlice, error)
 }
 
-// countUploads returns a handler whose request counts while it is received and decoded, unless it is compressed.
+// countUploads returns a handler whose request counts while it is received and decoded.
 // Authentication comes first, so that an unknown caller's request is never received.
 func (d *dispatcher) countUploads(handler grpc.MethodHandler) grpc.MethodHandler {
 	return func(srv any, ctx context.Context, decode func(any) error, around grpc.UnaryServerInterceptor) (any, error) {
 		stream := grpc.ServerTransportStreamFromContext(ctx).(messageReader)
-		known := d.gate.guard == nil || ctx.Value(identityKey{}) != nil
-		if name := stream.RecvCompress(); known && (name == "" || name == encoding.Identity) {
+		if d.gate.guard == nil || ctx.Value(identityKey{}) != nil {
 			decode = func(req any) error { return d.receive(ctx, stream, req) }
 		}
 		return handler(srv, ctx, decode, around)
@@ -73,6 +109,9 @@ func (d *dispatcher) receive(ctx context.Context, stream messageReader, req any)
 	if size > maxReceiveBytes {
 		return tooLargeError(size)
 	}
+	if header[0] != 0 {
+		return d.receiveCompressed(ctx, &messageBody{stream, size}, req)
+	}
 	wait, err := d.waits.enterUpload(ctx, size)
 	if err != nil {
 		return err
@@ -84,4 +123,47 @@ func (d *dispatcher) receive(ctx context.Context, stream messageReader, req any)
 	}
 	defer data.Free()
 	return d.codec.Unmarshal(data, req)
+}
+
+func (d *dispatcher) receiveCompressed(ctx context.Context, body *messageBody, req any) error {
+	name := body.stream.RecvCompress()
+	compressor := encoding.GetCompressor(name)
+	if compressor == nil {
+		return receiveError(fmt.Errorf("the message is marked as compressed, but its grpc-encoding is %q", name))
+	}
+	plain, err := compressor.Decompress(body)
+	if err != nil {
+		return receiveError(err)
+	}
+	if closer, ok := plain.(io.Closer); ok {
+		defer closer.Close() // returns it to the compressor's pool
+	}
+	data, wait, err := d.waits.readUnsized(ctx, plain, receiveError)
+	defer d.waits.Leave(wait)
+	if err != nil {
+		return err
+	}
+	if len(data) > maxReceiveBytes {
+		return errTooLargeDecompressed
+	}
+	return d.codec.Unmarshal(mem.BufferSlice{mem.SliceBuffer(data)}, req)
+}
+
+// messageBody reads the rest of a message in small parts, because gRPC lets a caller send as much as a read asks for.
+type messageBody struct {
+	stream messageReader
+	left   int
+}
+
+func (m *messageBody) Read(p []byte) (int, error) {
+	if m.left == 0 {
+		return 0, io.EOF
+	}
+	data, err := m.stream.Read(min(len(p), m.left))
+	if err != nil {
+		return 0, err
+	}
+	defer data.Free()
+	m.left -= data.Len()
+	return data.CopyTo(p), nil
 }

@@ -108,3 +108,53 @@ func TestALargeHTTPBodyIsRefusedBeforeItIsRead(t *testing.T) {
 		apitest.WantHTTP(t, post("192.0.2.2", strings.NewReader(`{"pool": "email", "entries": [{"tenant": "acme", "category": "otp", "key": "k"}]}`)), http.StatusOK, "")
 	}
 }
+
+func TestOnlyALargeCompressedRequestCounts(t *testing.T) {
+	h := startForUploads(t)
+	schedule := func(req *admitv1.ScheduleRequest) error {
+		_, err := h.Due.Schedule(apitest.Soon(t), req, grpc.UseCompressor(gzip.Name))
+		return err
+	}
+	if err := schedule(&admitv1.ScheduleRequest{Pool: strings.Repeat("a", maxReceiveBytes)}); !strings.Contains(fmt.Sprint(err), "ResourceExhausted") ||
+		!strings.Contains(fmt.Sprint(err), "after decompression") {
+		t.Errorf("too large a request: got %v", err)
+	}
+	// This leaves room for the large request's true size, but not for the largest allowed.
+	if _, ok := h.server.api.waits.Enter("", streamsTenant, 1); !ok {
+		t.Fatal("calls that have ended still count")
+	}
+	if err := schedule(largeSchedule()); status.Code(err) != codes.ResourceExhausted || tell(t, err).reason != "OVERLOADED" {
+		t.Errorf("a large request: got %v", err)
+	}
+	h.server.api.waits.Enter("", streamsTenant, uploadRoom-1)
+	if err := schedule(&admitv1.ScheduleRequest{Pool: "email", Entries: largeSchedule().Entries[:500]}); err != nil {
+		t.Errorf("a small request: got %v", err)
+	}
+}
+
+func TestOnlyALargeChunkedBodyCounts(t *testing.T) {
+	h := startForUploads(t)
+	api := newHTTPAPI(h.server, nil, 10)
+	post := func(size, code int, text string) (unread int) {
+		t.Helper()
+		const job = `{"pool": "email", "entries": [{"tenant": "acme", "category": "otp", "key": "k"}]}`
+		body := strings.NewReader(strings.Repeat(" ", size-len(job)) + job)
+		r, w := httptest.NewRequest(http.MethodPost, admitv1.DueWorkService_Schedule_FullMethodName, body), httptest.NewRecorder()
+		r.Header.Set("Content-Type", "application/json")
+		r.RemoteAddr, r.ContentLength = "192.0.2.1:1", -1
+		api.ServeHTTP(w, r)
+		apitest.WantHTTP(t, w, code, text)
+		return body.Len()
+	}
+	post(maxReceiveBytes+2, http.StatusBadRequest, "exceeds")
+	post(maxReceiveBytes, http.StatusOK, "")
+	// This leaves room for the large body's true size, but not for the largest allowed.
+	if _, ok := h.server.api.waits.Enter("", streamsTenant+"192.0.2.1", 1); !ok {
+		t.Fatal("calls that have ended still count")
+	}
+	if unread := post(2*largeRequestBytes, http.StatusTooManyRequests, "OVERLOADED"); unread != largeRequestBytes-1 {
+		t.Errorf("%d bytes were left unread", unread)
+	}
+	h.server.api.waits.Enter("", streamsTenant+"192.0.2.1", uploadRoom-1)
+	post(largeRequestBytes, http.StatusOK, "")
+}

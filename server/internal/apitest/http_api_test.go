@@ -14,6 +14,8 @@ func TestHTTPRequestForms(t *testing.T) {
 	api, health := h.server.HTTPAPI(nil, 1), admitv1.StatusService_QueueHealth_FullMethodName
 	WantHTTP(t, Post(api, health, ""), 200, "email")
 	WantHTTP(t, Post(api, health+"?x=1", " \n", "Content-Encoding", "UTF-8", "Accept-Encoding", "gzip"), 200, "email")
+	WantHTTP(t, Post(api, health, "\x1f\x8b\x08", "Content-Encoding", "gzip"), 400, "Content-Encoding is gzip")
+	WantHTTP(t, Post(api, "/json", "\x1f\x8b\x08", "Content-Encoding", "gzip"), 400, "Content-Encoding is gzip")
 	WantHTTP(t, Post(api, health, strings.Repeat(" ", MaxReceiveBytes)), 200, "email")
 	WantHTTP(t, Post(api, health, "", "Connect-Timeout-Ms", "soon"), 400, "timeout")
 	WantHTTP(t, Post(api, health, "", "Connect-Timeout-Ms", "0"), 504, "deadline")
