@@ -81,6 +81,9 @@ func (t *tenant) appendStatus(list []Budget, scope limit.Scopes, at Instant) []B
 }
 
 func (t *tenant) countWaiters(b *Budget) {
+	if t.pool.refundWaiters.Len() == 0 { // saves a listing three allocations for each budget
+		return
+	}
 	on := parkedOn{bucket: b.Bucket, value: b.KeyValue}
 	if b.Tenant != "" {
 		on.tenant = t.num

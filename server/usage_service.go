@@ -119,22 +119,25 @@ func (s *usageService) ListBudgets(ctx context.Context, in *admitv1.ListBudgetsR
 	if _, err := s.reads.view(ctx, in.GetStale(), func(_ *admission.State, _ admission.Instant, w admission.Wall) { now = w }); err != nil {
 		return nil, err
 	}
-	most, total := report.MostUsed(budgets(s.reads.replica, in.GetPool(), in.GetTenant()), limit)
+	most, total := report.MostUsed(budgets(ctx, s.reads.replica, in.GetPool(), in.GetTenant()), limit)
 	out := &admitv1.ListBudgetsResponse{Budgets: convert.WriteBudgets(most, ledger, now), Total: total, LogIndex: image.Header().Index, Age: old}
 	if in.GetIncludeKeys() {
-		most, out.KeyTotal = report.MostUsed(keyBudgets(s.reads.replica, in.GetPool(), in.GetTenant()), limit)
+		most, out.KeyTotal = report.MostUsed(keyBudgets(ctx, s.reads.replica, in.GetPool(), in.GetTenant()), limit)
 		out.KeyBudgets = convert.WriteBudgets(most, nil, now) // no forecast: RunsOut measures usage by tenant, not by key
+	}
+	if err := ctx.Err(); err != nil { // the lists may be incomplete
+		return nil, err
 	}
 	return out, nil
 }
 
 // budgets yields a tenant's budgets. If tenant is empty, it yields the pool's own budgets, and every tenant's
 // budgets that have any spent or reserved amount. It reads a few hundred each time it locks the state, so that
-// decisions go on in between.
-func budgets(replica Replica, pool, tenant string) iter.Seq[admission.Budget] {
+// decisions go on in between, and ends early once ctx has ended.
+func budgets(ctx context.Context, replica Replica, pool, tenant string) iter.Seq[admission.Budget] {
 	return func(yield func(admission.Budget) bool) {
 		var list []admission.Budget
-		for next, first := "", true; first || next != ""; list, first = list[:0], false {
+		for next, first := "", true; (first || next != "") && ctx.Err() == nil; list, first = list[:0], false {
 			replica.ViewAt(raftstore.ReadPoint{}, func(st *admission.State, at admission.Instant, _ admission.Wall) {
 				if first {
 					list = st.Budgets(at, pool, tenant)
@@ -154,11 +157,11 @@ func budgets(replica Replica, pool, tenant string) iter.Seq[admission.Budget] {
 
 // keyBudgets yields the budgets of KEY buckets that have any spent or reserved amount, for one tenant, or for all
 // if tenant is empty. It omits the keys of Envoy rules, which have no tenant. Like budgets, it reads in batches.
-func keyBudgets(replica Replica, pool, tenant string) iter.Seq[admission.Budget] {
+func keyBudgets(ctx context.Context, replica Replica, pool, tenant string) iter.Seq[admission.Budget] {
 	return func(yield func(admission.Budget) bool) {
 		var list []admission.Budget
 		var next admission.KeyPlace
-		for more := true; more; more = next != (admission.KeyPlace{}) {
+		for more := true; more && ctx.Err() == nil; more = next != (admission.KeyPlace{}) {
 			replica.ViewAt(raftstore.ReadPoint{}, func(st *admission.State, at admission.Instant, _ admission.Wall) {
 				list, next = st.KeyBudgets(list[:0], at, pool, tenant, next)
 			})

@@ -3,7 +3,6 @@ package report
 import (
 	"cmp"
 	"iter"
-	"slices"
 	"time"
 
 	"github.com/admitd/admit/admission"
@@ -17,18 +16,12 @@ const (
 
 // MostUsed returns the n budgets with the largest fraction spent, and the total number of budgets.
 func MostUsed(all iter.Seq[admission.Budget], n int) (most []admission.Budget, total int64) {
-	trim := func() {
-		slices.SortStableFunc(most, func(a, b admission.Budget) int { return cmp.Compare(fraction(&b), fraction(&a)) })
-		most = most[:min(n, len(most))]
-	}
+	ranked := ranking[admission.Budget]{n: n, compare: func(a, b admission.Budget) int { return cmp.Compare(fraction(&b), fraction(&a)) }}
 	for b := range all {
-		total, most = total+1, append(most, b)
-		if len(most) > 2*n {
-			trim()
-		}
+		total++
+		ranked.add(b)
 	}
-	trim()
-	return most, total
+	return ranked.first(), total
 }
 
 func fraction(b *admission.Budget) float64 { return float64(b.Spent) / float64(b.Capacity) }

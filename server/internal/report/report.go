@@ -5,6 +5,7 @@ package report
 import (
 	"cmp"
 	"context"
+	"iter"
 	"runtime"
 	"slices"
 	"time"
@@ -94,6 +95,28 @@ type day struct {
 	period, date string
 }
 
+// rowsPerCheck is how many rows a report reads before it checks that its caller still waits. One day can have millions.
+const rowsPerCheck = 4096
+
+// untilCancelled yields rows, but stops early once ctx has ended.
+func untilCancelled[R any](ctx context.Context, rows iter.Seq[R]) iter.Seq[R] {
+	return func(yield func(R) bool) {
+		read := 0
+		for r := range rows {
+			if read%rowsPerCheck == 0 {
+				if ctx.Err() != nil {
+					return
+				}
+				runtime.Gosched() // yield the CPU to decisions
+			}
+			read++
+			if !yield(r) {
+				return
+			}
+		}
+	}
+}
+
 // days returns the ledger's days in the query's range, sorted by period. A date can occur more than once if
 // the time zone changed that day.
 func (q *Query) days(ledger *admission.UsageLedger) (days []day) {
@@ -158,10 +181,10 @@ func (q *Query) Run(ctx context.Context, ledger *admission.UsageLedger) (Page, e
 	p, group := newPage(q.After, q.Limit), make(Group, 1+len(dimensions))
 	for _, d := range days {
 		group[0] = d.period
-		if ctx.Err() != nil || !p.mayHave(d.period) {
+		if !p.mayHave(d.period) {
 			continue
 		}
-		for r := range d.Rows(q.Tenant) {
+		for r := range untilCancelled(ctx, d.Rows(q.Tenant)) {
 			for i, name := range dimensions {
 				group[1+i] = valueOf(&r.Key, name)
 			}
@@ -171,7 +194,6 @@ func (q *Query) Run(ctx context.Context, ledger *admission.UsageLedger) (Page, e
 			p.add(group, &r.Totals)
 			folded = folded || r.Category == admission.UsageOther
 		}
-		runtime.Gosched() // yield the CPU to decisions
 	}
 	return Page{p.rows.Items(), detailed && folded, q.incompleteDates(days)}, ctx.Err()
 }

@@ -3,9 +3,6 @@ package report
 import (
 	"cmp"
 	"context"
-	"maps"
-	"runtime"
-	"slices"
 	"strings"
 
 	"github.com/admitd/admit/admission"
@@ -39,19 +36,25 @@ func (q *Query) topValues(ctx context.Context, days []day) map[string]bool {
 	}
 	sums, dimension := map[string]float64{}, q.Dimensions()[0]
 	for _, d := range days {
-		if ctx.Err() != nil {
-			return nil
-		}
-		for r := range d.Rows(q.Tenant) {
+		for r := range untilCancelled(ctx, d.Rows(q.Tenant)) {
 			sums[valueOf(&r.Key, dimension)] += float64(q.Measure(&r.Totals))
 		}
-		runtime.Gosched()
+	}
+	if ctx.Err() != nil {
+		return nil
 	}
 	delete(sums, admission.UsageOther)
-	ranked := slices.SortedFunc(maps.Keys(sums), func(a, b string) int { return cmp.Or(cmp.Compare(sums[b], sums[a]), cmp.Compare(a, b)) })
+	type total struct {
+		value string
+		sum   float64
+	}
+	ranked := ranking[total]{n: q.Top, compare: func(a, b total) int { return cmp.Or(cmp.Compare(b.sum, a.sum), cmp.Compare(a.value, b.value)) }}
+	for value, sum := range sums {
+		ranked.add(total{value, sum})
+	}
 	kept := map[string]bool{}
-	for _, value := range ranked[:min(q.Top, len(ranked))] {
-		kept[value] = true
+	for _, t := range ranked.first() {
+		kept[t.value] = true
 	}
 	return kept
 }
