@@ -319,11 +319,15 @@ const (
 	// idleAfterBoundary: a tenant that became idle while the end of its window was unknown is forgotten too.
 	idleAfterBoundary
 
+	// Level 11.
+
 	// shareCounts: a full table of a pool refuses no tenant that holds less than an equal share of its limit.
 	shareCounts
 	// splitBudget: the backlog and everything else have separate parts of the memory budget, and a tenant's claims wait
 	// while their handlers might lack memory.
 	splitBudget
+	// packUsage: the usage ledger is charged by the packed size of its rows, and folds none for lack of memory.
+	packUsage
 
 	ruleCount
 )

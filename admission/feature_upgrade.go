@@ -73,5 +73,6 @@ func (s *State) setLevel(level FeatureLevel) {
 	for _, p := range s.pools.list {
 		p.featureLevel = level
 		p.buckets.SetRules(level.bucketRules())
+		p.usage.ChargePacked(level.has(packUsage))
 	}
 }

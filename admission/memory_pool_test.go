@@ -40,21 +40,21 @@ func TestNewNamesInOnePoolLeaveOthersOpen(t *testing.T) {
 }
 
 func TestOnePoolsRowsDoNotCrowdAnothers(t *testing.T) {
-	policy := PoolPolicy{Events: EventsPolicy{Enabled: true}, Usage: UsagePolicy{Enabled: true, RowsPerDay: 100_000, By: NewNames([]string{"user"})}}
+	policy := PoolPolicy{Events: EventsPolicy{Enabled: true}, Usage: UsagePolicy{Enabled: true, RowsPerDay: 1000, By: NewNames([]string{"user"})}}
 	s := tellWithNoisyPool(t, policy, policy)
-	expire := func(pool string, n int) (events, usage int64) {
+	expire := func(pool string, n int) (eventBytes, usageRows int64) {
 		for i := range n {
 			id := fmt.Sprintf("%0200d", i)
 			s.acquire(&Acquire{Pool: pool, Tenant: pool, Cost: 1, TTL: time.Millisecond, WorkerID: id, Keys: NewKeys(map[string]string{"user": id})})
 			s.wait(time.Millisecond)
 		}
 		held := s.memory.heldBy(pool, firstHistoryTable)
-		return held[eventTable], held[usageTable]
+		return held[eventTable], s.pools.byName(pool).usage.RowsOf(pool)
 	}
 	expire("noisy", 10_000)
 	events, usage := expire("p", 20)
-	if events < 20*400 || usage < 20*400 {
-		t.Errorf("20 expired permits left only %d bytes of events and %d of usage: %+v", events, usage, s.Memory())
+	if events < 20*400 || usage != 20 {
+		t.Errorf("20 expired permits left only %d bytes of events and %d rows of usage: %+v", events, usage, s.Memory())
 	}
 }
 

@@ -208,6 +208,7 @@ func (s *State) configureRecords(p *pool, cfg *PoolPolicy) {
 	p.finished.Configure(cfg.FinishedJobs)
 	p.ledgerFollowsTenants = s.effectivePolicy(p).Usage.RowsPerDay == 0
 	p.usage.Configure(cfg.Usage, p.buckets.Meters(), s.t)
+	p.usage.ChargePacked(s.featureLevel.has(packUsage))
 	s.openUsageDay(p)
 }
 

@@ -211,6 +211,15 @@ func (s *State) checkLedgers(next *Policy) *Error {
 	return nil
 }
 
+// UsageForecast returns how many bytes of the memory budget all ledgers will take once each holds a whole retention of
+// days like its latest ones.
+func (s *State) UsageForecast() (bytes int64) {
+	for _, p := range s.pools.list {
+		bytes += p.usage.Forecast()
+	}
+	return bytes
+}
+
 // Usage returns a pool's ledger. It fails with PoolNotFound, PoolMoved or UsageDisabled.
 func (im *Image) Usage(pool string) (*UsageLedger, *Error) {
 	i := slices.IndexFunc(im.perPool, func(p poolImage) bool { return p.name == pool })

@@ -2,9 +2,8 @@ package usage
 
 import (
 	"iter"
-	"slices"
+	"strings"
 
-	"github.com/admitd/admit/admission/internal/collection"
 	"github.com/admitd/admit/admission/internal/logtime"
 	"github.com/admitd/admit/admission/internal/packed"
 )
@@ -20,19 +19,15 @@ type Key struct {
 	Keys             packed.Keys
 }
 
+// clone returns a key that can be kept without keeping a block of rows in memory.
+func (k Key) clone() Key {
+	return Key{strings.Clone(k.Tenant), strings.Clone(k.Category), packed.Keys(strings.Clone(string(k.Keys)))}
+}
+
 // Row is the usage of one key on one day.
 type Row struct {
 	Key
 	Totals
-	// version equals today.version only if no snapshot holds the row, which can then be written in place.
-	version uint32
-}
-
-// clone returns a deep copy of the row, with version 0.
-func (r *Row) clone() *Row {
-	own := &Row{Key: r.Key, Totals: r.Totals}
-	own.Meters = slices.Clone(r.Meters)
-	return own
 }
 
 func rowLess(a, b *Row) bool {
@@ -57,13 +52,13 @@ type Period struct {
 // Day is the rows of one day.
 type Day struct {
 	Period
-	rows collection.Tree[*Row]
-	// bytes is the sum of Key.bytes.
-	bytes int64
+	rows table
+	// keyBytes is the sum of Key.bytes.
+	keyBytes int64
 }
 
 // Len returns the number of rows.
-func (d Day) Len() int { return d.rows.Len() }
+func (d Day) Len() int { return d.rows.rows }
 
 // Has reports whether a tenant has a row.
 func (d Day) Has(tenant string) bool {
@@ -73,11 +68,36 @@ func (d Day) Has(tenant string) bool {
 	return false
 }
 
-// Rows yields a tenant's rows, or all if tenant is empty, by key. The caller must not change them.
+// Rows yields a tenant's rows, or all if tenant is empty, by key. It reuses one Row, so copy a row to keep it.
 func (d Day) Rows(tenant string) iter.Seq[*Row] {
 	return func(yield func(*Row) bool) {
-		collection.Ascend(d.rows, &Row{Key: Key{Tenant: tenant}}, func(r *Row) bool {
-			return (tenant == "" || r.Tenant == tenant) && yield(r)
-		})
+		first := packKey(Key{Tenant: tenant})
+		at, _ := d.rows.seek(first)
+		r, current := Row{Key: Key{Tenant: tenant}}, new(reader(first)).text()
+		for row := range d.rows.from(at) {
+			if next := row.text(); next != current {
+				if tenant != "" {
+					return
+				}
+				current, r.Tenant = next, next.unpack()
+			}
+			r.Category = row.text().unpack()
+			r.Keys = packed.Keys(row.text().unpack())
+			r.Totals = row.totals(nil)
+			if !yield(&r) {
+				return
+			}
+		}
 	}
+}
+
+// load inserts a row that the day does not have.
+func (d *Day) load(k Key, t *Totals) {
+	d.rows.set(k, t)
+	d.keyBytes += k.bytes()
+}
+
+func (d *Day) delete(k Key) {
+	d.rows.delete(k)
+	d.keyBytes -= k.bytes()
 }

@@ -8,10 +8,7 @@ func (l *Ledger) RowsOf(tenant string) (n int64) {
 		return 0
 	}
 	for _, d := range l.past {
-		if d.Has(tenant) {
-			first, after := &Row{Key: Key{Tenant: tenant}}, &Row{Key: Key{Tenant: tenant + "\x00"}}
-			n += collection.Rank(d.rows, after, rowLess) - collection.Rank(d.rows, first, rowLess)
-		}
+		n += int64(d.rows.count(tenant))
 	}
 	return n + l.today.counts.Held(tenant)
 }
@@ -22,36 +19,34 @@ func (l *Ledger) DeleteTenant(tenant string, b *collection.Budget) (done bool) {
 	if !l.Enabled() {
 		return true
 	}
-	for _, r := range l.today.firstRows(tenant, b) {
-		l.today.remove(r)
+	for _, k := range l.today.firstKeys(tenant, b) {
+		l.today.remove(k)
 	}
 	l.deletePast(tenant, b)
 	l.deleteResets(tenant, b)
 	return *b > 0
 }
 
-// firstRows returns as many of the tenant's rows as the budget can pay to delete.
-func (d Day) firstRows(tenant string, b *collection.Budget) (found []*Row) {
+// firstKeys returns the keys of as many of the tenant's rows as the budget can pay to delete.
+func (d Day) firstKeys(tenant string, b *collection.Budget) (found []Key) {
 	for r := range d.Rows(tenant) {
 		if !b.Spend(collection.RowCost) {
 			break
 		}
-		found = append(found, r)
+		found = append(found, r.Key)
 	}
 	return found
 }
 
-// deletePast deletes from clones of the past days, because snapshots share them. A day can have a million rows, too many
-// to copy. Clone writes only a field of the tree that no read uses.
+// deletePast deletes from copies of the past days, because snapshots share them.
 func (l *Ledger) deletePast(tenant string, b *collection.Budget) {
 	past := make([]Day, 0, len(l.past))
 	for _, d := range l.past {
-		if found := d.firstRows(tenant, b); len(found) > 0 {
-			b.Spend(collection.RowCost) // the nodes on the path are copied
-			d.rows = collection.Clone(d.rows)
-			for _, r := range found {
-				d.rows.Delete(r)
-				d.bytes -= r.Key.bytes()
+		if found := d.firstKeys(tenant, b); len(found) > 0 {
+			b.Spend(collection.RowCost) // the chunks are copied
+			d.rows.share()
+			for _, k := range found {
+				d.delete(k)
 			}
 		}
 		if d.Len() > 0 { // as in closeDay

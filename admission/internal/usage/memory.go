@@ -1,42 +1,78 @@
 package usage
 
-import "github.com/admitd/admit/admission/internal/occupancy"
+import (
+	"time"
+
+	"github.com/admitd/admit/admission/internal/occupancy"
+)
 
 // Estimates of the heap, for the engine's memory account.
 const (
-	rowBytes   = 192
-	meterBytes = 40
-	// indexBytes is a row's item in today.byKey.
-	indexBytes = 112
-	resetBytes = 320
+	// dayBytes is a Day, and the slack of a table that has a single block.
+	dayBytes = 256
+	// countBytes is a tenant's place in today.counts, without its name.
+	countBytes = 112
+	// totalsBytes is the usual size of a row's packed totals.
+	totalsBytes = 32
+	resetBytes  = 320
 )
 
-func (k Key) bytes() int64 {
-	return rowBytes + occupancy.TextBytes(k.Tenant, k.Category, string(k.Keys))
+// packedBytes returns an upper bound of the day's heap. A block of blockBytes or more loses less than a fifth to the
+// allocator's rounding, and its place in a chunk takes a twentieth.
+func (d *Day) packedBytes() int64 { return dayBytes + d.rows.bytes + d.rows.bytes/4 }
+
+// ChargePacked selects the current charges, by the packed size of the rows, or those of legacy.go.
+func (l *Ledger) ChargePacked(on bool) { l.chargePacked = on }
+
+// Bytes returns the size of the ledger. For one tenant it is an estimate, from the keys of its rows of the current day.
+// A tenant can do nothing about the other days, which the policy's retention keeps.
+func (l *Ledger) Bytes(of occupancy.Owner) int64 {
+	switch {
+	case !l.Enabled():
+		return 0
+	case !l.chargePacked:
+		return l.legacyBytes(of)
+	case !of.All:
+		return l.today.counts.Size(of).With(totalsBytes - rowBytes) // Key.bytes includes rowBytes
+	}
+	return l.today.countsBytes + l.today.packedBytes() + l.pastBytes + int64(resetBytes*l.resets.Len())
 }
 
-// Bytes returns the size of the ledger. A tenant is charged only its rows of the current day: it can do nothing about
-// the others, which the policy's retention keeps.
-func (l *Ledger) Bytes(of occupancy.Owner) int64 {
-	if !l.Enabled() {
-		return 0
+// forecastDays is how many of the latest closed days Forecast averages: a week evens out weekends.
+const forecastDays = 7
+
+// Forecast returns the size that the ledger will have once it holds a whole retention of days like the latest ones. No
+// decision reads it.
+func (l *Ledger) Forecast() int64 {
+	bytes := l.Bytes(occupancy.Owner{All: true})
+	if len(l.past) == 0 {
+		return bytes
 	}
-	meters := int64(meterBytes * len(l.meters))
-	bytes := l.today.counts.Size(of).With(indexBytes + meters)
-	if of.All {
-		bytes += l.pastSize.With(meters) + int64(resetBytes*l.resets.Len())
+	latest := l.past[max(len(l.past)-forecastDays, 0):]
+	days := int64(l.policy.Retention / (24 * time.Hour))
+	return bytes - l.bytesOf(l.past) + l.bytesOf(latest)/int64(len(latest))*days
+}
+
+// bytesOf returns the charge for some past days.
+func (l *Ledger) bytesOf(days []Day) int64 {
+	packed, legacy := sizeOf(days)
+	if !l.chargePacked {
+		return legacy.With(l.legacyMeterBytes())
 	}
-	return bytes
+	return packed
+}
+
+func sizeOf(days []Day) (packed int64, legacy occupancy.Size) {
+	for i := range days {
+		packed += days[i].packedBytes()
+		legacy.Rows += int64(days[i].Len())
+		legacy.Bytes += days[i].keyBytes
+	}
+	return packed, legacy
 }
 
 // setPast replaces the past days.
 func (l *Ledger) setPast(days []Day) {
-	l.past, l.pastSize = days, occupancy.Size{}
-	for _, d := range days {
-		l.pastSize.Rows += int64(d.Len())
-		l.pastSize.Bytes += d.bytes
-	}
+	l.past = days
+	l.pastBytes, l.legacyPast = sizeOf(days)
 }
-
-// SetCrowded makes the current day count as full, or ends that, so that each tenant gets only its total.
-func (l *Ledger) SetCrowded(crowded bool) { l.crowded = crowded }

@@ -58,7 +58,7 @@ func (l *Ledger) NoteReset(b Budget, counted func(*Row) int64) {
 	l.resets.Set(Reset{Budget: b, DayEnd: l.today.End})
 	for r := range l.today.Rows(b.Tenant) {
 		if n := counted(r); n > 0 {
-			l.resets.Set(Reset{b, l.today.End, r.Key, n})
+			l.resets.Set(Reset{b, l.today.End, r.clone(), n})
 		}
 	}
 }
@@ -94,10 +94,7 @@ func (l *Ledger) SinceReset(b Budget, end logtime.Wall, k Key, had, n int64) int
 }
 
 // folded reports whether a row that the day once had is now part of its tenant's Other row.
-func (d *Day) folded(k Key) bool {
-	_, ok := d.rows.Get(&Row{Key: k})
-	return !ok
-}
+func (d *Day) folded(k Key) bool { return !d.rows.has(k) }
 
 // dropOldResets drops the resets that are older than every retained day.
 func (l *Ledger) dropOldResets() {

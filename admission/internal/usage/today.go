@@ -3,12 +3,10 @@ package usage
 import (
 	"strings"
 
-	"github.com/admitd/admit/admission/internal/collection"
 	"github.com/admitd/admit/admission/internal/occupancy"
-	"github.com/admitd/admit/admission/internal/packed"
 )
 
-// today is the day that is being written, with its indexes.
+// today is the day that is being written, with each tenant's count of rows.
 //
 // When the day is full, it makes room by folding (merging) a row of the tenant with the most rows into that tenant's
 // Other row. So the rows are shared max-min fairly, and the total of each tenant that has a row stays exact. A
@@ -16,65 +14,65 @@ import (
 // row is not created again, and every row except Other has all of its key's usage.
 type today struct {
 	Day
-	byKey  collection.Map[Key, *Row]
 	counts occupancy.Ranking
-	// version is the Row.version of the rows that no snapshot holds, which can be written in place.
-	version uint32
+	// countsBytes is the memory of counts.
+	countsBytes int64
 }
 
 // open makes a day the current one.
 func (d *today) open(day Day) {
-	*d = today{Day: day, version: d.version + 1}
-	d.bytes = 0
+	*d = today{Day: day}
 	for r := range day.Rows("") {
-		d.index(r)
+		d.count(Key{strings.Clone(r.Tenant), r.Category, r.Keys}, 1)
 	}
 }
 
-func (d *today) index(r *Row) {
-	d.byKey.Set(r.Key, r)
-	d.count(r.Key, 1)
-}
-
+// count counts one row more or less: n is 1 or -1.
 func (d *today) count(k Key, n int64) {
+	before := d.counts.Held(k.Tenant)
 	d.counts.Charge(k.Tenant, n, k.bytes())
-	d.bytes += n * k.bytes()
+	if before == 0 || before+n == 0 {
+		d.countsBytes += n * (countBytes + occupancy.TextBytes(k.Tenant))
+	}
 }
 
-// rowFor returns the writable row that a key's usage goes to. The day is full at limit rows, but may grow to tenants
-// rows to give each tenant one.
-func (d *today) rowFor(k Key, limit, tenants int64) *Row {
-	if r := d.byKey.Get(k); r != nil {
-		return d.writable(r)
-	}
-	if int64(d.Len()) < limit {
-		return d.insert(k)
+// record adds usage to a key's row, or to an Other row. The day is full at limit rows, but may grow to tenants rows to
+// give each tenant one.
+func (d *today) record(k Key, used *Totals, limit, tenants int64) {
+	if d.rows.addTo(k, used) {
+		return
 	}
 	own := d.counts.Held(k.Tenant)
 	switch largest, most := d.counts.Largest(); {
+	case int64(d.Len()) < limit:
+		d.insert(k, used)
 	case most > own+1:
-		d.other(largest).Add(d.removeDetail(largest))
-		return d.insert(k)
+		other := d.other(largest)
+		d.rows.addTo(other, d.removeDetail(largest))
+		d.insert(k, used)
 	case own > 0:
-		return d.other(k.Tenant)
+		other := d.other(k.Tenant)
+		d.rows.addTo(other, used)
 	case int64(d.Len()) < tenants: // every tenant is down to one row, so exceed the limit to give this one a row too
-		return d.insert(k)
+		d.insert(k, used)
+	default:
+		other := d.other(Other)
+		d.rows.addTo(other, used)
 	}
-	return d.other(Other)
 }
 
-// other returns a tenant's Other row. If it creates that row, it merges one of the tenant's existing rows into it, so
-// that the row count stays the same. A tenant without rows gains one.
-func (d *today) other(tenant string) *Row {
+// other returns the key of a tenant's Other row. If it creates that row, it merges one of the tenant's existing rows
+// into it, so that the row count stays the same. A tenant without rows gains one.
+func (d *today) other(tenant string) Key {
 	k := Key{Tenant: tenant, Category: Other}
-	if r := d.byKey.Get(k); r != nil {
-		return d.writable(r)
+	if d.rows.has(k) {
+		return k
 	}
-	r := d.insert(k)
+	d.insert(k, &Totals{})
 	if d.counts.Held(tenant) > 1 {
-		r.Add(d.removeDetail(tenant))
+		d.rows.addTo(k, d.removeDetail(tenant))
 	}
-	return r
+	return k
 }
 
 // removeDetail removes the tenant's first row that is not its Other row, and returns its totals.
@@ -85,30 +83,18 @@ func (d *today) removeDetail(tenant string) *Totals {
 			break
 		}
 	}
-	d.remove(r)
+	d.remove(r.Key)
 	return &r.Totals
 }
 
-func (d *today) remove(r *Row) {
-	d.rows.Delete(r)
-	d.byKey.Delete(r.Key)
-	d.count(r.Key, -1)
+func (d *today) remove(k Key) {
+	d.delete(k)
+	d.count(k, -1)
 }
 
-func (d *today) insert(k Key) *Row {
-	k.Keys = packed.Keys(strings.Clone(string(k.Keys))) // copy, so that the row does not keep the request's other keys in memory
-	r := &Row{Key: k, version: d.version}
-	d.rows.Set(r)
-	d.index(r)
-	return r
-}
-
-func (d *today) writable(r *Row) *Row {
-	if r.version != d.version {
-		r = r.clone()
-		r.version = d.version
-		d.rows.Set(r)
-		d.byKey.Set(r.Key, r)
-	}
-	return r
+func (d *today) insert(k Key, used *Totals) {
+	sum := Totals{Meters: make([]Meter, 0, usualMeters)}
+	sum.Add(used) // sorts the meters
+	d.load(k, &sum)
+	d.count(k, 1)
 }

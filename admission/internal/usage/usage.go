@@ -1,8 +1,8 @@
 // Package usage is one pool's usage ledger: a row for each day, tenant, category and value of the recorded keys.
 // No limit check reads its rows.
 //
-// Each day has a tree of its own, and only the current day's tree is modified in place. So a snapshot clones one
-// day's tree, an old day is dropped in one step, and a report visits only its own days.
+// Each day has a table of its own, in which rows are packed from the moment that they are recorded. So closing a day,
+// dropping an old one and taking a snapshot each take one step, and a report visits only its own days.
 package usage
 
 import (
@@ -27,11 +27,14 @@ type Ledger struct {
 	// meters interns the names of the recorded meters.
 	meters map[string]string
 	// past is replaced and never written, because snapshots share it.
-	past     []Day
-	pastSize occupancy.Size
-	today    today
-	crowded  bool
-	resets   collection.Tree[Reset]
+	past []Day
+	// pastBytes and legacyPast are the size of the past days, with and without chargePacked.
+	pastBytes    int64
+	legacyPast   occupancy.Size
+	today        today
+	chargePacked bool
+	crowded      bool
+	resets       collection.Tree[Reset]
 }
 
 // Configure applies p, which must have its defaults filled in. Switching the ledger off deletes it.
@@ -41,7 +44,6 @@ func (l *Ledger) Configure(p policy.Usage, bucketMeters packed.Names, now logtim
 		return
 	}
 	if !l.Enabled() {
-		l.today.open(newDay(Period{}))
 		l.resets = collection.NewTree(resetLess)
 	}
 	l.policy, l.meters = p, map[string]string{}
@@ -51,11 +53,9 @@ func (l *Ledger) Configure(p policy.Usage, bucketMeters packed.Names, now logtim
 	l.setPast(l.retained(p, now))
 }
 
-func newDay(p Period) Day { return Day{Period: p, rows: collection.NewTree(rowLess)} }
-
-// Enabled reports whether the ledger records usage. Configure, Records, NeedsDay and Erased also work on a disabled
-// ledger, and RestoreDay, RestoreRow and RestoreReset return an error. Check Enabled before calling the other
-// methods.
+// Enabled reports whether the ledger records usage. Configure, Records, NeedsDay, Erased and the methods of the memory
+// account also work on a disabled ledger, and RestoreDay, RestoreRow and RestoreReset return an error. Check Enabled
+// before calling the other methods.
 func (l *Ledger) Enabled() bool { return l.policy.Enabled }
 
 // Records reports whether the ledger records a meter.
@@ -80,10 +80,10 @@ func (l *Ledger) Record(k Key, used *Totals, tenants int64) {
 	}
 	used.Meters, k.Keys = used.Meters[:len(recorded)], packed.Select(k.Keys, l.policy.By)
 	rows := l.policy.RowsPerDay
-	if l.crowded {
+	if l.crowded && !l.chargePacked {
 		rows = 1
 	}
-	l.today.rowFor(k, rows, tenants).Add(used)
+	l.today.record(k, used, rows, tenants)
 }
 
 // longestDay is an upper bound on the length of a day, allowing for daylight saving time.
@@ -97,14 +97,12 @@ func (l *Ledger) NeedsDay(w logtime.Wall) bool {
 
 // OpenDay starts the day with that end, or continues it if a corrected clock has returned to it. It also drops old days.
 func (l *Ledger) OpenDay(end logtime.Wall, now logtime.Instant, w logtime.Wall) {
-	next := newDay(Period{TimeZone: l.policy.TimeZone, End: end, Opened: w})
+	next := Day{Period: Period{TimeZone: l.policy.TimeZone, End: end, Opened: w}}
 	l.closeDay()
 	l.setPast(l.retained(l.policy, now))
 	if i := slices.IndexFunc(l.past, func(d Day) bool { return d.End == end && d.TimeZone == next.TimeZone }); i >= 0 {
-		next.Opened = l.past[i].Opened
-		for r := range l.past[i].Rows("") { // copy row by row: collection.Clone would write to a tree that readers are using
-			next.rows.Load(r)
-		}
+		next = l.past[i]
+		next.rows.share() // snapshots have them
 		l.setPast(slices.Delete(l.past, i, i+1))
 	}
 	next.ClosesAt = now.Add(end.Sub(w))
@@ -145,8 +143,7 @@ type Snapshot struct {
 
 // Snapshot returns a point-in-time view of the ledger, without copying any row.
 func (l *Ledger) Snapshot() *Snapshot {
-	l.today.version++
-	return &Snapshot{l.policy, l.past, Day{Period: l.today.Period, rows: collection.Clone(l.today.rows)}, collection.Clone(l.resets)}
+	return &Snapshot{l.policy, l.past, Day{Period: l.today.Period, rows: l.today.rows.share()}, collection.Clone(l.resets)}
 }
 
 // Days yields the days in the order in which they were last the current day. A nil Snapshot has none.
@@ -172,7 +169,7 @@ func (l *Ledger) RestoreDay(p Period) error {
 		return errDisabled
 	}
 	l.closeDay()
-	l.today.open(newDay(p))
+	l.today.open(Day{Period: p})
 	return nil
 }
 
@@ -181,8 +178,7 @@ func (l *Ledger) RestoreRow(k Key, t Totals) error {
 	if !l.Enabled() {
 		return errDisabled
 	}
-	l.today.bytes += k.bytes()
-	l.today.rows.Load(&Row{Key: k, Totals: t}) // version 0 makes a write copy the row first, because a snapshot may share its meters
+	l.today.load(k, &t)
 	return nil
 }
 
