@@ -31,6 +31,10 @@ tests:
   - {series: 'admit_cluster_info{job="admit", instance="a", cluster_id="one"}', values: '1x120'}
   - {series: 'admit_cluster_info{job="admit", instance="b", cluster_id="one"}', values: '1x120'}
   - {series: 'admit_memory_used_ratio{job="admit", instance="a"}', values: '0.5x120'}
+  - {series: 'admit_memory_ledger_forecast_bytes{job="admit", instance="a"}', values: '40x120'}
+  - {series: 'admit_memory_budget_bytes{job="admit", instance="a"}', values: '100x120'}
+  - {series: 'admit_memory_ledger_forecast_bytes{job="admit", instance="b"}', values: '40x120'}
+  - {series: 'admit_memory_budget_bytes{job="admit", instance="b"}', values: '0x120'}
   - {series: 'admit_backup_age_seconds{job="admit", instance="a"}', values: '3600x120'}
   - {series: 'admit_backup_interval_seconds{job="admit", instance="a"}', values: '3600x120'}
   alert_rule_test:
@@ -47,6 +51,7 @@ tests:
   - {eval_time: 100m, alertname: AdmitSlowCommits}
   - {eval_time: 100m, alertname: AdmitDiskFull}
   - {eval_time: 100m, alertname: AdmitMemoryHigh}
+  - {eval_time: 100m, alertname: AdmitLedgerTooLarge}
   - {eval_time: 100m, alertname: AdmitClockOffset}
   - {eval_time: 100m, alertname: AdmitClockSkew}
   - {eval_time: 100m, alertname: AdmitCertificateExpires}
@@ -74,6 +79,8 @@ tests:
   - {series: 'admit_commit_seconds_bucket{job="admit", instance="a", le="1"}', values: '0+100x120'}
   - {series: 'admit_commit_seconds_bucket{job="admit", instance="a", le="+Inf"}', values: '0+100x120'}
   - {series: 'admit_memory_used_ratio{job="admit", instance="a"}', values: '0.75x120'}
+  - {series: 'admit_memory_ledger_forecast_bytes{job="admit", instance="a"}', values: '60x120'}
+  - {series: 'admit_memory_budget_bytes{job="admit", instance="a"}', values: '100x120'}
   - {series: 'admit_data_free_bytes{job="admit", instance="a"}', values: '5x120'}
   - {series: 'admit_data_size_bytes{job="admit", instance="a"}', values: '100x120'}
   - {series: 'admit_clock_offset_seconds{job="admit", instance="a"}', values: '-2x120'}
@@ -105,6 +112,7 @@ tests:
     - {labels: '{alertname="AdmitSlowCommits"}', value: 1}
     - {labels: '{alertname="AdmitDiskFull"}', value: 1}
     - {labels: '{alertname="AdmitMemoryHigh"}', value: 1}
+    - {labels: '{alertname="AdmitLedgerTooLarge"}', value: 1}
     - {labels: '{alertname="AdmitClockOffset"}', value: 1}
     - {labels: '{alertname="AdmitClockSkew"}', value: 1}
     - {labels: '{alertname="AdmitCertificateExpires"}', value: 1}

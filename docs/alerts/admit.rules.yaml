@@ -258,6 +258,14 @@ groups:
         Tenant {{ .Labels.tenant }} holds {{ .Value | humanize1024 }}B.{{ end }}
       cure: "Drain or cancel that tenant's backlog, or give every node more memory."
       runbook: docs/operate/runbook.md#admitmemoryhigh
+  - alert: AdmitLedgerTooLarge
+    expr: max by (job, namespace) (admit_memory_ledger_forecast_bytes / (admit_memory_budget_bytes > 0)) > 0.5
+    for: 1h
+    labels: {severity: ticket}
+    annotations:
+      summary: "At full retention, the usage ledgers will take {{ $value | humanizePercentage }} of the memory budget."
+      cure: "Give every node more memory, record fewer keys in usage.by, or export the usage and shorten its retention."
+      runbook: docs/operate/runbook.md#admitledgertoolarge
   - alert: AdmitProcessLimit
     expr: rate(admit_process_limit_reached_total[2m]) > 0
     for: 5m
