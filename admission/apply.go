@@ -171,6 +171,7 @@ func (s *State) runTimers(poolExpiries int) {
 		s.forgetDone(p)
 		s.forgetIdle(p)
 		p.buckets.SweepKeys(s.t, forgetLimit)
+		s.recheckMemory(p)
 		s.reviewParked(p)
 		s.unparkDue(p)
 		s.fair.endLeases(p)

@@ -4,13 +4,17 @@ package admission
 // dedupe keys. If those Acquires were refused, the job would use up its attempts, so it is better not to start it.
 //
 // Each running job therefore counts as several times its size. When another would not fit, the tenant's other jobs wait
-// until one ends. Lower lanes stop first (tenantRow.awaitsMemory), and then all (tenantRow.claimsCapped).
+// until it does. Lower lanes stop first (tenantRow.awaitsMemory), and then all (tenantRow.claimsCapped).
 //
 // A tenant without a running job is never held, so its backlog drains. The engine cannot know whether a handler will add
 // anything, and other traffic may keep the tenant's memory full for ever.
 
-// handlerFactor is how many times its own size a claim keeps free for its handler, which makes about 3 KB.
-const handlerFactor = 3
+const (
+	// handlerFactor is how many times its own size a claim keeps free for its handler, which makes about 3 KB.
+	handlerFactor = 3
+	// memoryRechecks bounds a pool's tenants that await memory and are checked again in one log entry.
+	memoryRechecks = 16
+)
 
 // claimsHeld reports whether the flow's jobs are held for lack of memory. A pool's only lane stops with the lower lanes,
 // because its handlers may take permits in a lower lane of another pool.
@@ -37,6 +41,15 @@ func (s *State) afterClaimEnd(t *tenant) {
 	}
 }
 
+// recheckMemory frees the jobs of tenants that have room again, since their running jobs may last for hours. They take
+// turns by the log index, which needs no cursor.
+func (s *State) recheckMemory(p *pool) {
+	for i := range min(p.awaitingMemory.Len(), memoryRechecks) {
+		t, _ := p.awaitingMemory.GetAt(int((s.index*memoryRechecks + uint64(i)) % uint64(p.awaitingMemory.Len())))
+		s.reviewClaims(t)
+	}
+}
+
 func (s *State) reviewClaims(t *tenant) {
 	lower, all := false, false
 	if s.memory.tight && t.holdings.claims.Rows > 0 {
@@ -55,6 +68,7 @@ func (s *State) holdClaims(t *tenant, lower, all bool) {
 	}
 	row := s.writeTenant(t)
 	row.awaitsMemory, row.claimsCapped = lower, all
+	setOrDelete(t.pool.awaitingMemory, t, lower)
 	s.fair.markTenantDirty(t)
 }
 

@@ -146,3 +146,27 @@ func TestHeldClaimsRaiseTheRatio(t *testing.T) {
 		t.Errorf("claims are held at %+v", use)
 	}
 }
+
+func TestAHoldEndsWithTheShortageWhileALongJobRuns(t *testing.T) {
+	s := tellWithBudget(t)
+	s.plan(in(0, "acme", "long"), in(0, "acme", "next"))
+	s.untilRefused(s.logIns("acme"))
+	want(s, "claims during the shortage", len(s.poll(5)), 1)
+	s.State = restored(t, s.State)
+	s.do(SetMemoryBudget{8 * testBudget})
+	want(s, "claims with more memory", len(s.poll(5)), 1)
+}
+
+func TestJobsCannotAddKeyValuesWithoutEnd(t *testing.T) {
+	s := tellWithBudget(t)
+	s.untilRefused(func(id string) bool {
+		if s.plan(JobSpec{Tenant: "acme", Key: id, Category: "user", Keys: NewKeys(map[string]string{"user": id})})[0].Status != Scheduled {
+			return false
+		}
+		return s.release(s.poll(1)[0].Permit.Token).Result == LeaseReleased
+	})
+	if held := s.held("acme"); held > testBudget/2 {
+		t.Errorf("the tenant holds %d bytes", held)
+	}
+	s.wantServed("globex")
+}

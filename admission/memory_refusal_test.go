@@ -279,18 +279,39 @@ func TestATenantsCampaignLeavesItsUsersTheirRoom(t *testing.T) {
 
 // The provider is down for longer than the retries last.
 func TestDeadLettersLeaveTheReserveFree(t *testing.T) {
-	s := tellWithBudget(t)
-	for i := range 21 {
-		s.untilRefused(s.schedules(fmt.Sprint("large", i), ""))
-	}
-	for claims := s.poll(100); len(claims) > 0; claims = s.poll(100) {
-		for _, c := range claims {
-			s.release(c.Permit.Token, with(OutcomeDead))
+	for _, budget := range []int64{testBudget, testBudget * 3 / 4} {
+		s := tellWithBudget(t)
+		for i := range 21 {
+			s.untilRefused(s.schedules(fmt.Sprint("large", i), ""))
+		}
+		s.do(SetMemoryBudget{budget})
+		for claims := s.poll(100); len(claims) > 0; claims = s.poll(100) {
+			for _, c := range claims {
+				s.release(c.Permit.Token, with(OutcomeDead))
+			}
+		}
+		if n := s.untilRefused(s.schedules("shop", "code")); n < 10 {
+			t.Errorf("a small tenant could schedule only %d urgent jobs: %+v", n, s.Memory())
 		}
 	}
-	if n := s.untilRefused(s.schedules("shop", "code")); n < 10 {
-		t.Errorf("a small tenant could schedule only %d urgent jobs: %+v", n, s.Memory())
+}
+
+func TestAStatedCountIsSharedWhileMemoryIsShort(t *testing.T) {
+	policy := budgetPolicy()
+	policy.Limits.DedupeKeys = 300
+	s := tellWithBudget(t)
+	s.put(policy)
+	deduped := func(tenant string) func(string) bool {
+		return func(id string) bool {
+			return s.plan(JobSpec{Tenant: tenant, Key: id, Category: "code", Dedupe: true})[0].Status == Scheduled
+		}
 	}
+	s.untilRefused(deduped("acme"))
+	s.untilRefused(deduped("globex"))
+	for i := range 4 {
+		s.untilRefused(s.acquires(fmt.Sprint("large", i), func(op *Acquire, _ string) { op.Category = "code" }))
+	}
+	want(s, "a small tenant's job", deduped("shop")("k"), true)
 }
 
 func TestPausedGroupsStopBeforeTheyUseUpMemory(t *testing.T) {

@@ -197,7 +197,7 @@ func (c *counters) chargedIn(b *limit.Bucket, p *permitRow, op *Release) int64 {
 // chargeLate adds n tokens to a bucket's usage. n may be negative only for a window or one_shot bucket.
 func (p *pool) chargeLate(b *limit.Bucket, n int64) {
 	switch _, isNew := b.NewKey(); {
-	case isNew && (n < 0 || !p.roomForKeys(b, 1)):
+	case isNew && (n < 0 || !p.roomForLateKey(b)):
 	case n > 0:
 		b.Settle(b.Charge()+n, limit.Untracked, 0)
 	case n < 0 && b.Spent() > 0:

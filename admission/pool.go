@@ -209,6 +209,8 @@ type poolJobs struct {
 	// sweep is the progress of the pool's sweep, and sweeping has the tenants with a sweep of their own, by ID.
 	sweep    SweepRow
 	sweeping collection.Tree[*tenant]
+	// awaitingMemory has the tenants with tenantRow.awaitsMemory, by ID.
+	awaitingMemory collection.Tree[*tenant]
 	// keyLines has the job queues that wait for a lock or a KEY bucket, in one waiting line for each key.
 	// keyTimers schedules the first queue of each line. keyContenders has the queues for which a key is reserved
 	// ahead of later work. signals has the keys whose lines must be checked again, and is empty between log
@@ -246,7 +248,8 @@ func newPool(name string, num uint32, level FeatureLevel) *pool {
 			categoryUse: map[string]int64{}, jobDeadlines: collection.NewTree(jobDeadlineLess),
 			deadLetters: collection.NewTree(deadKeyLess), expiringDead: collection.NewTree(deadKeyLess),
 			oversized: collection.NewTree(jobDeadlineLess), ordered: collection.NewTree(orderedJobLess), sweeping: collection.NewTree(nameLess),
-			keyLines: collection.NewTree(keyedQueueLess), keyContenders: collection.NewTree(keyedQueueLess), keyTimers: collection.NewTree(queueTimerLess),
+			awaitingMemory: collection.NewTree(nameLess),
+			keyLines:       collection.NewTree(keyedQueueLess), keyContenders: collection.NewTree(keyedQueueLess), keyTimers: collection.NewTree(queueTimerLess),
 		},
 	}
 }

@@ -14,13 +14,9 @@ type Occupancy = occupancy.Table
 // TableLimit returns the limit of a shared table with that many rows.
 func TableLimit(rows int64) occupancy.Limit { return occupancy.LimitOf(rows) }
 
-// sharesCounts reports whether a full table accepts rows from every tenant below an equal share. Some rows, such as a
-// paused group or a late cost's KEY value, are never refused for memory, so that holds only while memory lasts.
-func (p *pool) sharesCounts() bool { return p.featureLevel.has(shareCounts) && !p.memory.restFull }
-
 // tableLimit returns the size limit of a shared table in which no rows are reserved for the top lane.
 func (p *pool) tableLimit(rows int64) occupancy.Limit {
-	if !p.sharesCounts() {
+	if !p.featureLevel.has(shareCounts) {
 		return p.cappedTableLimit(rows)
 	}
 	return occupancy.LimitOf(rows).Shared()
@@ -38,10 +34,19 @@ func (p *pool) cappedTableLimit(rows int64) occupancy.Limit {
 // to the top lane; see allowance.
 func (l *lane) tableLimit(rows int64) occupancy.Limit {
 	p := l.pool
-	if l.rank == 0 || p.sharesCounts() || !p.featureLevel.has(tableOverflow) {
+	if l.rank == 0 || p.featureLevel.has(shareCounts) || !p.featureLevel.has(tableOverflow) {
 		return p.tableLimit(l.allowance(rows))
 	}
 	return occupancy.LimitOf(rows).LeavingTenth()
+}
+
+// unmetered returns the limit for a row that is never refused for memory, such as a paused group. Its table may grow more
+// than a tenth beyond the limit only while memory lasts.
+func (p *pool) unmetered(l occupancy.Limit) occupancy.Limit {
+	if p.memory.restFull && p.featureLevel.has(shareCounts) {
+		return occupancy.LimitOf(l.Rows)
+	}
+	return l
 }
 
 // fullFor reports whether a limit on the pool's jobs or waiters refuses another one from a tenant that has held of them.
@@ -55,6 +60,11 @@ func (p *pool) roomForKeys(b *limit.Bucket, n int64) bool {
 	return b.AcceptsKeys(n, p.tableLimit(p.limits.Keys))
 }
 
+// roomForLateKey is roomForKeys for the new value of a cost that is booked after its grant.
+func (p *pool) roomForLateKey(b *limit.Bucket) bool {
+	return b.AcceptsKeys(1, p.unmetered(p.tableLimit(p.limits.Keys)))
+}
+
 // jobDedupeKeysFull reports whether limits.dedupe_keys has no room for another of the tenant's jobs with Dedupe set.
 func (t *tenant) jobDedupeKeysFull(l *lane) bool {
 	return !t.pool.seen.DedupeKeys.Accepts(t.id, 1, l.tableLimit(t.pool.limits.DedupeKeys))
@@ -63,7 +73,7 @@ func (t *tenant) jobDedupeKeysFull(l *lane) bool {
 // sharesFull reports whether limits.shares has no room for a token lease of the flow.
 func (f *flow) sharesFull() bool {
 	p := f.tenant.pool
-	return !p.shareCounts.Accepts(f.tenant.id, 1, f.lane.tableLimit(p.limits.Shares))
+	return !p.shareCounts.Accepts(f.tenant.id, 1, p.unmetered(f.lane.tableLimit(p.limits.Shares)))
 }
 
 // pausedGroupsFull reports whether limits.paused_groups has no room for another of the tenant's groups.
@@ -72,7 +82,7 @@ func (t *tenant) pausedGroupsFull() bool {
 	if !p.featureLevel.has(pausedGroupsOverflow) {
 		return p.pausedGroups.Total() >= p.limits.PausedGroups
 	}
-	return !p.pausedGroups.Accepts(t.id, 1, p.tableLimit(p.limits.PausedGroups))
+	return !p.pausedGroups.Accepts(t.id, 1, p.unmetered(p.tableLimit(p.limits.PausedGroups)))
 }
 
 // peak tracks the maximum of a per-tenant count that changes by one at a time, and the number of tenants that have any.

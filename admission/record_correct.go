@@ -117,7 +117,7 @@ func (s *State) correctBudgets(t *tenant, scopes limit.Scopes, had *UsageTotals,
 			continue
 		}
 		n = t.pool.usage.SinceReset(ledgerBudget(t.id, &b), op.DayEnd, row, amountIn(&b, had), n)
-		if _, isNew := b.NewKey(); (n < 0 && b.Spent() > 0) || (n > 0 && (!isNew || t.pool.roomForKeys(&b, 1))) {
+		if _, isNew := b.NewKey(); (n < 0 && b.Spent() > 0) || (n > 0 && (!isNew || t.pool.roomForLateKey(&b))) {
 			b.Correct(n)
 			res.Budgets = append(res.Budgets, budgetOf(t.id, &b))
 		}

@@ -71,6 +71,9 @@ func (r *restorer) addTenant(row TenantRow) error {
 	for _, period := range row.Periods {
 		t.pool.periodUse[period.Bucket]++
 	}
+	if row.AwaitsMemory {
+		p.awaitingMemory.Set(t)
+	}
 	if row.Sweep.Running {
 		r.s.setSweep(t, row.Sweep)
 	}

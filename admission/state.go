@@ -126,10 +126,10 @@ func (s *State) Deadline() (at Instant, ok bool) {
 	if s.stepsPending() {
 		at = min(at, s.t)
 	}
-	if s.memory.tight { // only log entries drop expired rows, and a refused call needs none
-		at = min(at, s.t.Add(time.Second))
-	}
 	for _, p := range s.pools.list {
+		if s.memory.tight || p.awaitingMemory.Len() > 0 { // only log entries drop expired rows, and a refused call needs none
+			at = min(at, s.t.Add(time.Second))
+		}
 		at = min(at, s.deadline(p), s.streamDeadline(p))
 	}
 	return at, at != logtime.Never

@@ -252,5 +252,6 @@ func (s *State) removeTenant(t *tenant) {
 	t.pool.named.Delete(t)
 	t.pool.tenantBytes -= t.ownBytes()
 	t.pool.sweeping.Delete(t)
+	t.pool.awaitingMemory.Delete(t)
 	t.pool.countUnconfigured(t, -1)
 }
