@@ -156,7 +156,9 @@ def cluster(spawn, tmp_path):
 
 @pytest.mark.parametrize("fault", [signal.SIGKILL, signal.SIGSTOP], ids=["killed", "frozen"])
 @in_event_loop
-async def test_failover_loses_and_doubles_no_permit(cluster, fault):
+async def test_failover_loses_and_doubles_no_permit(cluster, fault, monkeypatch):
+    # On a busy machine a ping can time out, which would keep a client on unary calls for the whole test.
+    monkeypatch.setattr("admit._session.session.RETRY_UNSUPPORTED", 1.0)
     *survivors, leader = cluster
     addresses, stop = [node.address for node in cluster], asyncio.Event()
 
@@ -174,7 +176,10 @@ async def test_failover_loses_and_doubles_no_permit(cluster, fault):
 
     async with admit.AsyncClient(addresses) as aio, ThreadedClient(addresses) as threads, asyncio.TaskGroup() as tasks:
         workers = [tasks.create_task(work((aio, threads)[n % 2], f"t{n}", rate_only=n < 6)) for n in range(16)]
-        await eventually(lambda: metric(leader, "admit_sessions_open") >= 2 and session_calls(leader) > 200)
+        # In a thread, because slow scrapes on the loop would leave the workers no time to make these calls.
+        await asyncio.to_thread(
+            until, lambda: metric(leader, "admit_sessions_open") >= 2 and session_calls(leader) > 200
+        )
         await eventually(lambda: not any(metric(node, "admit_sessions_open") for node in survivors))
         await asyncio.sleep(0.1)  # reading metrics blocks the loop, so let the load resume
         leader.send_signal(fault)
