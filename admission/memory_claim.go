@@ -52,7 +52,7 @@ func (s *State) recheckMemory(p *pool) {
 
 func (s *State) reviewClaims(t *tenant) {
 	lower, all := false, false
-	if s.memory.tight && t.holdings.claims.Rows > 0 {
+	if t.holdings.claims.Rows > 0 && s.memory.tightWithHandlers() {
 		c := s.memory.check(t.id, nil)
 		c.lower = true
 		lower = !c.fitsAnotherJob()
@@ -60,6 +60,16 @@ func (s *State) reviewClaims(t *tenant) {
 		all = lower && !c.fitsAnotherJob()
 	}
 	s.holdClaims(t, lower, all)
+}
+
+// tightWithHandlers is tight with the present claims and their handlers added, because one poll can fill the budget. It
+// only saves measuring every table for each claim, so it may count a claim twice.
+func (m *memoryAccount) tightWithHandlers() bool {
+	used := m.used
+	for _, p := range m.pools.list {
+		used += (1 + handlerFactor) * p.holdings.claims.With(p.buckets.GrantBytes())
+	}
+	return m.Budget > 0 && used > m.Budget/3
 }
 
 func (s *State) holdClaims(t *tenant, lower, all bool) {

@@ -170,3 +170,19 @@ func TestJobsCannotAddKeyValuesWithoutEnd(t *testing.T) {
 	}
 	s.wantServed("globex")
 }
+
+// The backlog is too small for any call to be measured until the poll begins.
+func TestOneLargePollStopsAtTheHold(t *testing.T) {
+	s := tellWithBudget(t)
+	for i := range 1000 {
+		s.plan(in(0, "acme", fmt.Sprint(i)))
+	}
+	claims := s.poll(1000)
+	for _, claim := range claims {
+		for i := range 10 {
+			if !s.logIns("acme")(fmt.Sprint(claim.Key, "-", i)) {
+				t.Fatalf("one of %d handlers was refused: %+v", len(claims), s.Memory())
+			}
+		}
+	}
+}
