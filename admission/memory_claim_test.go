@@ -186,3 +186,15 @@ func TestOneLargePollStopsAtTheHold(t *testing.T) {
 		}
 	}
 }
+
+func TestAKeyedJobCanBePostponedWhenItsTenantIsFull(t *testing.T) {
+	s := tellWithBudget(t)
+	schedule := func(user string, after time.Duration) ScheduleStatus {
+		keys := NewKeys(map[string]string{"user": strings.Repeat(user, 60)})
+		return s.plan(JobSpec{Tenant: "acme", Key: "k", Category: "user", Keys: keys, Relative: true, DueIn: after})[0].Status
+	}
+	schedule("a", time.Hour)
+	s.untilRefused(s.logIns("acme"))
+	want(s, "the job with the same keys", schedule("a", 2*time.Hour), ScheduleReplaced)
+	want(s, "the job with other keys", schedule("b", 2*time.Hour), ScheduleShed)
+}

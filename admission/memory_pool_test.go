@@ -40,7 +40,7 @@ func TestNewNamesInOnePoolLeaveOthersOpen(t *testing.T) {
 }
 
 func TestOnePoolsRowsDoNotCrowdAnothers(t *testing.T) {
-	policy := PoolPolicy{Events: EventsPolicy{Enabled: true}, Usage: UsagePolicy{Enabled: true, RowsPerDay: 1000, By: NewNames([]string{"user"})}}
+	policy := PoolPolicy{Events: EventsPolicy{Enabled: true}, Usage: UsagePolicy{Enabled: true, RowsPerDay: 100_000, By: NewNames([]string{"user"})}}
 	s := tellWithNoisyPool(t, policy, policy)
 	expire := func(pool string, n int) (eventBytes, usageRows int64) {
 		for i := range n {

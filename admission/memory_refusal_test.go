@@ -360,7 +360,7 @@ func TestSmallTenantsGoOnAboveANewBudget(t *testing.T) {
 
 func TestUnrefusableRowsStopGrowing(t *testing.T) {
 	s := tellWithBudget(t)
-	s.put(PoolPolicy{Events: EventsPolicy{Enabled: true}, Usage: UsagePolicy{Enabled: true, RowsPerDay: 1000, By: NewNames([]string{"user"})}, FinishedJobs: FinishedJobsPolicy{Enabled: true}})
+	s.put(PoolPolicy{Events: EventsPolicy{Enabled: true}, Usage: UsagePolicy{Enabled: true, RowsPerDay: 100_000, By: NewNames([]string{"user"})}, FinishedJobs: FinishedJobsPolicy{Enabled: true}})
 	for i := range 10_000 {
 		id := fmt.Sprintf("%0200d", i)
 		s.acquire(&Acquire{Pool: "p", Tenant: "acme", Cost: 1, TTL: time.Millisecond, WorkerID: id, Keys: NewKeys(map[string]string{"user": id})})

@@ -2,6 +2,7 @@ package admission
 
 import (
 	"fmt"
+	"strings"
 	"testing"
 )
 
@@ -56,4 +57,71 @@ func TestAnUpgradeChargesTheLedgerAsPacked(t *testing.T) {
 		t.Errorf("the ledger was charged %d bytes, and is charged %d after the upgrade", before, after)
 	}
 	want(t, "level 11 after a restore", ledger(restored(t, s.State)), ledger(s.State))
+}
+
+func TestTheTenantThatFillsTheLedgerIsRefused(t *testing.T) {
+	keys := func(id string) Keys { return NewKeys(map[string]string{"user": strings.Repeat("u", 200) + id}) }
+	calls := func(s *story, tenant string) func(string) bool {
+		return s.acquires(tenant, func(op *Acquire, id string) { op.RateOnly, op.Keys = true, keys(id) })
+	}
+	for name, call := range map[string]func(s *story, id string) bool{
+		"rate only": func(s *story, id string) bool { return calls(s, "acme")(id) },
+		"keys at release": func(s *story, id string) bool {
+			d := s.acquireOne("acme")
+			return d.Shed == nil && s.release(d.Permit.Token, func(r *Release) { r.LedgerKeys = keys(id) }).Result == LeaseReleased
+		},
+		"jobs": func(s *story, id string) bool {
+			return s.plan(JobSpec{Tenant: "acme", Key: id, Keys: keys(id)})[0].Status == Scheduled && s.release(s.poll(1)[0].Permit.Token).Result == LeaseReleased
+		},
+	} {
+		for _, perDay := range []int{300, 100_000} {
+			t.Run(fmt.Sprint(name, "/", perDay), func(t *testing.T) {
+				const budget = testBudget / 4
+				s := tell(t, PoolPolicy{Usage: UsagePolicy{Enabled: true, RowsPerDay: 100_000, By: NewNames([]string{"user"})}})
+				s.quick = true
+				s.do(SetMemoryBudget{budget})
+				served := int64(0)
+				for day := range 12 {
+					s.passes(aDay, aDay)
+					s.release(s.acquireOne("acme").Permit.Token) // a row without keys must not let the others in
+					for i := 0; i < perDay && call(s, fmt.Sprint(i)); i++ {
+						if served++; served > budget/200 {
+							t.Fatalf("day %d: nothing was refused: %+v", day, s.Memory())
+						}
+					}
+					want(s, "a new tenant's call", calls(s, fmt.Sprint("new", day))("a"), true)
+				}
+				if used := s.Memory().Used; used < budget*45/100 || used > budget*55/100 {
+					t.Errorf("the ledger stopped at %d of %d bytes", used, budget)
+				}
+				if rows := s.pools.list[0].usage.RowsOf("acme"); rows < served {
+					t.Errorf("%d calls left %d rows", served, rows)
+				}
+				s.State = restored(t, s.State)
+				want(s, "a call after a restore", call(s, "late"), false)
+				s.passes(401*aDay, 401*aDay)
+				want(s, "a call after the retention", call(s, "late"), true)
+			})
+		}
+	}
+}
+
+// A tenant can do nothing about its past days, so they must not count when others have used the budget up.
+func TestPastUsageRefusesNothingBesideAFullBacklog(t *testing.T) {
+	s := tellWithBudget(t)
+	policy := budgetPolicy()
+	policy.Usage = UsagePolicy{Enabled: true, By: NewNames([]string{"user"})}
+	s.put(policy)
+	s.plan(in(400*aDay, "shop", "k")) // so that it is not evicted, and counts as no new name
+	call := s.acquires("shop", func(op *Acquire, id string) { op.RateOnly, op.Keys = true, NewKeys(map[string]string{"user": id}) })
+	for s.Memory().Used < testBudget*3/10 {
+		for i := range 200 {
+			call(fmt.Sprintf("u%0200d", i))
+		}
+		s.passes(aDay, aDay)
+	}
+	for i := range 21 {
+		s.untilRefused(s.schedules(fmt.Sprint("large", i), "code"))
+	}
+	want(s, "a new user's call", call("new"), true)
 }

@@ -67,6 +67,10 @@ func (l *Ledger) Correct(end logtime.Wall, k Key, cost int64, meters packed.Amou
 		add(&m.Amount, n)
 		m.Expired, m.Estimated = 0, 0
 	}
+	if d != &l.today.Day {
+		l.chargePast(d, k.Tenant, -1)
+		defer l.chargePast(d, k.Tenant, 1)
+	}
 	d.rows.set(k, &r)
 	l.setPast(l.past)
 	return r

@@ -45,9 +45,11 @@ func (l *Ledger) deletePast(tenant string, b *collection.Budget) {
 		if found := d.firstKeys(tenant, b); len(found) > 0 {
 			b.Spend(collection.RowCost) // the chunks are copied
 			d.rows.share()
+			l.chargePast(&d, tenant, -1)
 			for _, k := range found {
 				d.delete(k)
 			}
+			l.chargePast(&d, tenant, 1)
 		}
 		if d.Len() > 0 { // as in closeDay
 			past = append(past, d)

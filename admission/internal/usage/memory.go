@@ -1,9 +1,11 @@
 package usage
 
 import (
+	"strings"
 	"time"
 
 	"github.com/admitd/admit/admission/internal/occupancy"
+	"github.com/admitd/admit/admission/internal/packed"
 )
 
 // Estimates of the heap, for the engine's memory account.
@@ -15,6 +17,9 @@ const (
 	// totalsBytes is the usual size of a row's packed totals.
 	totalsBytes = 32
 	resetBytes  = 320
+	// smallDayBytes is how much a tenant's rows of a day may take without counting in PastBytes. An entry for every
+	// tenant would take more memory than the rows of most.
+	smallDayBytes = 4096
 )
 
 // packedBytes returns an upper bound of the day's heap. A block of blockBytes or more loses less than a fifth to the
@@ -25,7 +30,7 @@ func (d *Day) packedBytes() int64 { return dayBytes + d.rows.bytes + d.rows.byte
 func (l *Ledger) ChargePacked(on bool) { l.chargePacked = on }
 
 // Bytes returns the size of the ledger. For one tenant it is an estimate, from the keys of its rows of the current day.
-// A tenant can do nothing about the other days, which the policy's retention keeps.
+// PastBytes has the other days.
 func (l *Ledger) Bytes(of occupancy.Owner) int64 {
 	switch {
 	case !l.Enabled():
@@ -36,6 +41,56 @@ func (l *Ledger) Bytes(of occupancy.Owner) int64 {
 		return l.today.counts.Size(of).With(totalsBytes - rowBytes) // Key.bytes includes rowBytes
 	}
 	return l.today.countsBytes + l.today.packedBytes() + l.pastBytes + int64(resetBytes*l.resets.Len())
+}
+
+// Growth returns what a record with that key may add to the tenant's Bytes. A key that lacks some of the recorded names
+// may get them at its release, so it counts as new. Growth is 0 without ChargePacked, where a crowded ledger folds.
+func (l *Ledger) Growth(k Key) int64 {
+	if !l.Enabled() || !l.chargePacked {
+		return 0
+	}
+	k.Keys = packed.Select(k.Keys, l.policy.By)
+	known := true
+	for name := range l.policy.By.All() {
+		_, has := k.Keys.Get(name)
+		known = known && has
+	}
+	if known && l.today.rows.has(k) {
+		return 0
+	}
+	return k.bytes() - rowBytes + totalsBytes
+}
+
+// PastBytes returns the size of a tenant's rows in the past days on which they take more than smallDayBytes.
+func (l *Ledger) PastBytes(tenant string) int64 { return l.pastOf.Get(tenant) }
+
+// chargePast adds a day's rows to PastBytes, or subtracts them if sign is -1: those of one tenant, or all if it is empty.
+func (l *Ledger) chargePast(d *Day, tenant string, sign int64) {
+	first := packKey(Key{Tenant: tenant})
+	at, _ := d.rows.seek(first)
+	current, bytes := new(reader(first)).text(), int64(0)
+	charge := func() {
+		if bytes += bytes / 4; bytes > smallDayBytes { // as in packedBytes
+			name := strings.Clone(current.unpack())
+			if sum := l.pastOf.Get(name) + sign*bytes; sum > 0 {
+				l.pastOf.Set(name, sum)
+			} else {
+				l.pastOf.Delete(name)
+			}
+		}
+	}
+	for row := range d.rows.from(at) {
+		size := int64(len(row)) + 1 // and its length
+		if next := row.text(); next != current {
+			if tenant != "" {
+				break
+			}
+			charge()
+			current, bytes = next, 0
+		}
+		bytes += size
+	}
+	charge()
 }
 
 // forecastDays is how many of the latest closed days Forecast averages: a week evens out weekends.

@@ -8,6 +8,8 @@ import (
 	"testing"
 	"time"
 
+	"pgregory.net/rapid"
+
 	"github.com/admitd/admit/admission/internal/collection"
 	"github.com/admitd/admit/admission/internal/logtime"
 	"github.com/admitd/admit/admission/internal/occupancy"
@@ -121,4 +123,51 @@ func TestTheForecastIsTheSizeAtFullRetention(t *testing.T) {
 			t.Errorf("with ChargePacked(%t): the forecast after a week was %d bytes, and the size is %d", chargePacked, forecast, size)
 		}
 	}
+}
+
+// A restored ledger works PastBytes out from its rows, so every change to a past day must keep it the same.
+func TestPastBytesFollowTheRows(t *testing.T) {
+	tenants := []string{"", "a", "b", "0123456789abcdef"}
+	rapid.Check(t, func(t *rapid.T) {
+		l, day := newLedger(1000), 0
+		openDay(l, day)
+		key := func(t *rapid.T) Key {
+			return Key{Tenant: rapid.SampledFrom(tenants).Draw(t, "tenant"), Category: strings.Repeat("c", 1630+rapid.IntRange(0, 3).Draw(t, "row"))}
+		}
+		t.Repeat(map[string]func(*rapid.T){
+			"record": func(t *rapid.T) {
+				for range 6 {
+					l.Record(key(t), &Totals{Grants: 1}, 0)
+				}
+			},
+			"open": func(t *rapid.T) {
+				day = max(day+rapid.SampledFrom([]int{1, 1, -1, 200}).Draw(t, "days"), 0)
+				openDay(l, day)
+			},
+			"correct": func(t *rapid.T) {
+				for d := range l.Snapshot().Days() {
+					if k := key(t); d.rows.has(k) {
+						l.Correct(d.End, k, 1<<40, "")
+					}
+				}
+			},
+			"delete": func(t *rapid.T) {
+				l.DeleteTenant(rapid.SampledFrom(tenants[1:]).Draw(t, "tenant"), new(collection.Budget(rapid.IntRange(1, 6).Draw(t, "rows")*collection.RowCost)))
+			},
+			"": func(t *rapid.T) {
+				twin := newLedger(1000)
+				for d := range l.Snapshot().Days() {
+					_ = twin.RestoreDay(d.Period)
+					for r := range d.Rows("") {
+						_ = twin.RestoreRow(r.Key, r.Totals)
+					}
+				}
+				for _, id := range tenants {
+					if got, want := l.PastBytes(id), twin.PastBytes(id); got != want {
+						t.Fatalf("%q has %d bytes, and %d after a restore", id, got, want)
+					}
+				}
+			},
+		})
+	})
 }

@@ -2,7 +2,7 @@
 // No limit check reads its rows.
 //
 // Each day has a table of its own, in which rows are packed from the moment that they are recorded. So closing a day,
-// dropping an old one and taking a snapshot each take one step, and a report visits only its own days.
+// dropping an old one and taking a snapshot copy no row, and a report visits only its own days.
 package usage
 
 import (
@@ -29,8 +29,10 @@ type Ledger struct {
 	// past is replaced and never written, because snapshots share it.
 	past []Day
 	// pastBytes and legacyPast are the size of the past days, with and without chargePacked.
-	pastBytes    int64
-	legacyPast   occupancy.Size
+	pastBytes  int64
+	legacyPast occupancy.Size
+	// pastOf has each tenant's PastBytes.
+	pastOf       collection.Map[string, int64]
 	today        today
 	chargePacked bool
 	crowded      bool
@@ -50,7 +52,7 @@ func (l *Ledger) Configure(p policy.Usage, bucketMeters packed.Names, now logtim
 	for name := range (standardMeters + p.Meters + bucketMeters).All() {
 		l.meters[name] = name
 	}
-	l.setPast(l.retained(p, now))
+	l.dropOldDays(now)
 }
 
 // Enabled reports whether the ledger records usage. Configure, Records, NeedsDay, Erased and the methods of the memory
@@ -99,9 +101,10 @@ func (l *Ledger) NeedsDay(w logtime.Wall) bool {
 func (l *Ledger) OpenDay(end logtime.Wall, now logtime.Instant, w logtime.Wall) {
 	next := Day{Period: Period{TimeZone: l.policy.TimeZone, End: end, Opened: w}}
 	l.closeDay()
-	l.setPast(l.retained(l.policy, now))
+	l.dropOldDays(now)
 	if i := slices.IndexFunc(l.past, func(d Day) bool { return d.End == end && d.TimeZone == next.TimeZone }); i >= 0 {
 		next = l.past[i]
+		l.chargePast(&next, "", -1)
 		next.rows.share() // snapshots have them
 		l.setPast(slices.Delete(l.past, i, i+1))
 	}
@@ -113,12 +116,26 @@ func (l *Ledger) OpenDay(end logtime.Wall, now logtime.Instant, w logtime.Wall) 
 func (l *Ledger) closeDay() {
 	if l.today.Len() > 0 {
 		l.setPast(append(slices.Clip(l.past), l.today.Day))
+		l.chargePast(&l.today.Day, "", 1)
 	}
+}
+
+func (l *Ledger) dropOldDays(now logtime.Instant) {
+	for _, d := range l.past {
+		if d.outlives(l.policy, now) {
+			l.chargePast(&d, "", -1)
+		}
+	}
+	l.setPast(l.retained(l.policy, now))
+}
+
+func (d *Day) outlives(p policy.Usage, now logtime.Instant) bool {
+	return now.Sub(d.ClosesAt) >= p.Retention
 }
 
 // retained returns a new list of the past days that a policy keeps.
 func (l *Ledger) retained(p policy.Usage, now logtime.Instant) []Day {
-	return slices.DeleteFunc(slices.Clone(l.past), func(d Day) bool { return now.Sub(d.ClosesAt) >= p.Retention })
+	return slices.DeleteFunc(slices.Clone(l.past), func(d Day) bool { return d.outlives(p, now) })
 }
 
 // Erased returns how many days with usage the next policy would delete early.
