@@ -68,6 +68,9 @@ func (s *dueWorkService) ListDead(ctx context.Context, in *admitv1.ListDeadReque
 	if failed != nil {
 		return nil, failed
 	}
+	if err := ctx.Err(); err != nil {
+		return nil, err
+	}
 	out := convert.WriteDead(image.Header().Index, l, rows)
 	out.Age, out.StopAtDeadLetter = old, image.StopsAtDeadLetter(l.Pool)
 	return out, nil

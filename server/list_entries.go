@@ -21,9 +21,12 @@ func (s *dueWorkService) ListEntries(ctx context.Context, in *admitv1.ListEntrie
 		return nil, err
 	}
 	defer done()
-	rows, failed := s.listings.page(image, l)
+	rows, failed := s.listings.page(ctx, image, l)
 	if failed != nil {
 		return nil, failed
+	}
+	if err := ctx.Err(); err != nil {
+		return nil, err
 	}
 	header := image.Header()
 	if l.After.Began == 0 {
@@ -57,7 +60,7 @@ type keptListing struct {
 
 // page returns a page, followed by one more job if there is another page. Most callers read only the first page, so
 // that keeps no listing.
-func (c *jobListings) page(image *admission.Image, l convert.Listing) (rows []admission.ListedJob, err *admission.Error) {
+func (c *jobListings) page(ctx context.Context, image *admission.Image, l convert.Listing) (rows []admission.ListedJob, err *admission.Error) {
 	if l.After.Began == 0 {
 		return image.ListJobs(l.Filter, l.After.Due, l.After.Seq, l.Size+1)
 	}
@@ -65,7 +68,7 @@ func (c *jobListings) page(image *admission.Image, l convert.Listing) (rows []ad
 	jobs := c.take(at)
 	if jobs == nil {
 		jobs, err = image.NewJobListing(l.Filter, l.After.Due, l.After.Seq)
-		if err != nil {
+		if err != nil || ctx.Err() != nil { // an incomplete listing must not be kept
 			return nil, err
 		}
 	}

@@ -21,6 +21,7 @@ func (s *statusService) ListPermits(ctx context.Context, in *admitv1.ListPermits
 	if err != nil {
 		return nil, err
 	}
+	image = image.Until(callerLeft(ctx))
 	rows, failed := image.ListPermits(at, l.Filter, l.After, l.Size+1)
 	if failed != nil {
 		return nil, failed
@@ -29,6 +30,9 @@ func (s *statusService) ListPermits(ctx context.Context, in *admitv1.ListPermits
 	out.Age = old
 	if in.GetPageToken() == "" {
 		out.Ages = convert.WriteAges(image.PermitsByAge(at, l.Filter))
+	}
+	if err := ctx.Err(); err != nil {
+		return nil, err
 	}
 	return out, nil
 }

@@ -105,8 +105,11 @@ func (s longReads) turn(ctx context.Context, tenant string) (done func(), err er
 	return s.turns.Wait(ctx, identityOf(ctx).Name, tenant)
 }
 
-// image waits for a turn, and then returns an immutable view of the state. The caller must call
-// done.
+// callerLeft is the argument of Until for a read. Its result may be incomplete, so check ctx.Err before using it.
+func callerLeft(ctx context.Context) func() bool { return func() bool { return ctx.Err() != nil } }
+
+// image waits for a turn, and then returns an immutable view of the state, whose scans end with ctx; see callerLeft.
+// The caller must call done.
 func (s longReads) image(ctx context.Context, stale bool, tenant string) (im *admission.Image, old convert.Age, done func(), err error) {
 	if done, err = s.turn(ctx, tenant); err != nil {
 		return nil, nil, nil, err
@@ -115,5 +118,5 @@ func (s longReads) image(ctx context.Context, stale bool, tenant string) (im *ad
 		done()
 		return nil, nil, nil, err
 	}
-	return im, old, done, nil
+	return im.Until(callerLeft(ctx)), old, done, nil
 }

@@ -17,7 +17,7 @@ import (
 const sheddingChunk = 1000
 
 // poolView waits for a turn, and then returns a point-in-time view of the work that a pool's limits are holding back.
-// The caller must call done.
+// Its scans end with ctx; see callerLeft. The caller must call done.
 func (s *statusService) poolView(ctx context.Context, stale bool, pool, tenant string) (p *admission.View, old convert.Age, done func(), err error) {
 	if done, err = s.views.turn(ctx, tenant); err != nil {
 		return nil, nil, nil, err
@@ -26,7 +26,7 @@ func (s *statusService) poolView(ctx context.Context, stale bool, pool, tenant s
 		done()
 		return nil, nil, nil, err
 	}
-	return p, old, done, nil
+	return p.Until(callerLeft(ctx)), old, done, nil
 }
 
 func (s *statusService) GetShedding(in *admitv1.GetSheddingRequest, stream grpc.ServerStreamingServer[admitv1.GetSheddingResponse]) error {
@@ -50,6 +50,9 @@ func (s *statusService) GetShedding(in *admitv1.GetSheddingRequest, stream grpc.
 			out = &admitv1.GetSheddingResponse{Shedding: &admitv1.Shedding{}}
 		}
 		out.Shedding.Held = append(out.Shedding.Held, convert.WriteHeld(row))
+	}
+	if err := stream.Context().Err(); err != nil {
+		return err
 	}
 	return stream.Send(out)
 }
@@ -80,6 +83,9 @@ func (s *statusService) topHeld(ctx context.Context, stale bool, pool string, f 
 			row.Held = append(row.Held, convert.WriteHeld(h))
 		}
 		out.Tenants = append(out.Tenants, row)
+	}
+	if err := ctx.Err(); err != nil {
+		return nil, err
 	}
 	return out, nil
 }

@@ -37,11 +37,30 @@ func NewTree[T any](less func(a, b T) bool) Tree[T] {
 
 // Scan visits the items in order until visit returns false. It is not a method of Tree, because calling through the
 // interface would allocate the closure.
-func Scan[T any](tree Tree[T], visit func(T) bool) { tree.(*btree.BTreeG[T]).Scan(visit) }
+func Scan[T any](tree Tree[T], visit func(T) bool) {
+	if s, ok := tree.(*stoppable[T]); ok {
+		s.Tree.(*btree.BTreeG[T]).Scan(func(item T) bool { return !s.stop() && visit(item) })
+		return
+	}
+	tree.(*btree.BTreeG[T]).Scan(visit)
+}
 
 // Ascend is Scan for the items that are not less than from.
 func Ascend[T any](tree Tree[T], from T, visit func(T) bool) {
+	if s, ok := tree.(*stoppable[T]); ok {
+		s.Tree.(*btree.BTreeG[T]).Ascend(from, func(item T) bool { return !s.stop() && visit(item) })
+		return
+	}
 	tree.(*btree.BTreeG[T]).Ascend(from, visit)
+}
+
+// Until returns the tree for a reader that may give up: Scan and Ascend end once stop returns true. Besides those two,
+// only the methods of Tree work on it.
+func Until[T any](tree Tree[T], stop func() bool) Tree[T] { return &stoppable[T]{tree, stop} }
+
+type stoppable[T any] struct {
+	Tree[T]
+	stop func() bool
 }
 
 // AscendNear is Ascend, starting from a hint. Like GetNear, it changes only its copy of the hint.
