@@ -34,30 +34,28 @@ func (w waitLimit) enterUpload(ctx context.Context, size int) (limiter.Wait, err
 	return w.enter(ctx, streamsTenant+host, requestCopies*size)
 }
 
-// readUnsized reads a request whose size is not known beforehand, up to one byte more than the largest allowed. Once it
-// proves to be large, it counts as the largest allowed. A small one never counts, or a client that compresses every call
-// could make only a few at once. The caller must leave the wait, also after an error. readError wraps an error of r.
-func (w waitLimit) readUnsized(ctx context.Context, r io.Reader, readError func(error) error) ([]byte, limiter.Wait, error) {
-	start, err := io.ReadAll(io.LimitReader(r, largeRequestBytes+1))
-	if err != nil {
-		return nil, limiter.Wait{}, readError(err)
+// readUnsized reads a request whose size is not known beforehand, up to one byte more than the largest allowed. Each
+// time that it outgrows what it counts as, it counts as twice that before more is read. A small one never counts, or a
+// client that compresses every call could make only a few at once. The caller must leave the wait, also after an error.
+// readError wraps an error of r.
+func (w waitLimit) readUnsized(ctx context.Context, r io.Reader, readError func(error) error) (data []byte, wait limiter.Wait, err error) {
+	for size := largeRequestBytes; ; size = min(2*size, maxReceiveBytes) {
+		w.Leave(wait)
+		if wait, err = w.enterUpload(ctx, size); err != nil {
+			return nil, wait, err
+		}
+		more, err := io.ReadAll(io.LimitReader(r, int64(size+1-len(data))))
+		if err != nil {
+			return nil, wait, readError(err)
+		}
+		data = append(data, more...)
+		if len(data) <= size || size == maxReceiveBytes {
+			return data, wait, nil
+		}
 	}
-	if len(start) <= largeRequestBytes {
-		return start, limiter.Wait{}, nil
-	}
-	wait, err := w.enterUpload(ctx, maxReceiveBytes)
-	if err != nil {
-		return nil, wait, err
-	}
-	whole, err := io.ReadAll(io.LimitReader(io.MultiReader(bytes.NewReader(start), r), maxReceiveBytes+1))
-	if err != nil {
-		return nil, wait, readError(err)
-	}
-	return whole, wait, nil
 }
 
-// enterUpload counts a request by its Content-Length. It first reads a body that has none into memory, so that it
-// counts as the largest allowed only until its size is known.
+// enterUpload counts a request by its Content-Length. It first reads a body that has none into memory, to learn its size.
 func (h *httpAPI) enterUpload(ctx context.Context, method string, r *http.Request) (limiter.Wait, error) {
 	unsized := r.ContentLength < 0
 	if !uploadMethods[method] || (!unsized && r.ContentLength <= largeRequestBytes) {

@@ -119,14 +119,21 @@ func TestOnlyALargeCompressedRequestCounts(t *testing.T) {
 		!strings.Contains(fmt.Sprint(err), "after decompression") {
 		t.Errorf("too large a request: got %v", err)
 	}
-	// This leaves room for the large request's true size, but not for the largest allowed.
+	// This leaves room for twice the large request's size, but not for the largest allowed.
 	if _, ok := h.server.api.waits.Enter("", streamsTenant, 1); !ok {
 		t.Fatal("calls that have ended still count")
 	}
+	if err := schedule(largeSchedule()); err != nil {
+		t.Errorf("a large request that fits: got %v", err)
+	}
+	if err := schedule(&admitv1.ScheduleRequest{Pool: strings.Repeat("a", maxReceiveBytes-100)}); status.Code(err) != codes.ResourceExhausted ||
+		tell(t, err).reason != "OVERLOADED" {
+		t.Errorf("a request that outgrows the room: got %v", err)
+	}
+	h.server.api.waits.Enter("", streamsTenant, uploadRoom-1)
 	if err := schedule(largeSchedule()); status.Code(err) != codes.ResourceExhausted || tell(t, err).reason != "OVERLOADED" {
 		t.Errorf("a large request: got %v", err)
 	}
-	h.server.api.waits.Enter("", streamsTenant, uploadRoom-1)
 	if err := schedule(&admitv1.ScheduleRequest{Pool: "email", Entries: largeSchedule().Entries[:500]}); err != nil {
 		t.Errorf("a small request: got %v", err)
 	}
@@ -148,13 +155,19 @@ func TestOnlyALargeChunkedBodyCounts(t *testing.T) {
 	}
 	post(maxReceiveBytes+2, http.StatusBadRequest, "exceeds")
 	post(maxReceiveBytes, http.StatusOK, "")
-	// This leaves room for the large body's true size, but not for the largest allowed.
+	// This leaves room for a body of twice largeRequestBytes, but not for the largest allowed.
 	if _, ok := h.server.api.waits.Enter("", streamsTenant+"192.0.2.1", 1); !ok {
 		t.Fatal("calls that have ended still count")
+	}
+	post(2*largeRequestBytes, http.StatusOK, "")
+	if read := maxReceiveBytes - post(maxReceiveBytes, http.StatusTooManyRequests, "OVERLOADED"); requestCopies*read > 2*uploadRoom {
+		t.Errorf("%d bytes were read", read)
+	}
+	if _, ok := h.server.api.waits.Enter("", streamsTenant+"192.0.2.1", uploadRoom-1); !ok {
+		t.Fatal("a refused body still counts")
 	}
 	if unread := post(2*largeRequestBytes, http.StatusTooManyRequests, "OVERLOADED"); unread != largeRequestBytes-1 {
 		t.Errorf("%d bytes were left unread", unread)
 	}
-	h.server.api.waits.Enter("", streamsTenant+"192.0.2.1", uploadRoom-1)
 	post(largeRequestBytes, http.StatusOK, "")
 }
