@@ -14,6 +14,7 @@ import (
 	"google.golang.org/grpc/test/bufconn"
 
 	"github.com/admitd/admit/internal/dev/bubble"
+	"github.com/admitd/admit/internal/rpc/healthwatch"
 	"github.com/admitd/admit/internal/saturation"
 	admitv1 "github.com/admitd/admit/proto/admit/v1"
 	"github.com/admitd/admit/server"
@@ -103,6 +104,13 @@ func TestLeakedConnectionsLockNoCallerOut(t *testing.T) {
 		for range 5 {
 			Succeeds(admitv1.NewStatusServiceClient(dial()).TopShed(Soon(t), &admitv1.TopShedRequest{Pool: "email"}))(t)
 			time.Sleep(2 * time.Second)
+		}
+		for range 4 { // as clients with WithShares do, these watch the node's health, and reconnect when they are closed
+			defer healthwatch.Start(dial(), func(bool) {}).Close()
+		}
+		for range 5 {
+			time.Sleep(2 * time.Second)
+			Succeeds(admitv1.NewStatusServiceClient(dial()).TopShed(Soon(t), &admitv1.TopShedRequest{Pool: "email"}))(t)
 		}
 		if watcher.GetState() != connectivity.Ready || unused.GetState() != connectivity.Idle {
 			t.Errorf("the connection with a watch is %v, and the unused one %v", watcher.GetState(), unused.GetState())

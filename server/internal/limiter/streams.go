@@ -4,6 +4,7 @@ import (
 	"context"
 
 	"google.golang.org/grpc"
+	"google.golang.org/grpc/health/grpc_health_v1"
 	"google.golang.org/grpc/peer"
 
 	"github.com/admitd/admit/internal/saturation"
@@ -23,7 +24,13 @@ func (l *Limiter) CountUnary(next grpc.UnaryServerInterceptor) grpc.UnaryServerI
 }
 
 // CountStream is an interceptor that does the same for streaming calls.
-func (l *Limiter) CountStream(srv any, stream grpc.ServerStream, _ *grpc.StreamServerInfo, handler grpc.StreamHandler) error {
+//
+// It leaves out health watches, so that they do not keep a connection busy. They never end, and Waits does not limit
+// them, so leaked clients could fill the port with them. A watcher loses no work when it is closed, and reconnects.
+func (l *Limiter) CountStream(srv any, stream grpc.ServerStream, info *grpc.StreamServerInfo, handler grpc.StreamHandler) error {
+	if info.FullMethod == grpc_health_v1.Health_Watch_FullMethodName {
+		return handler(srv, stream)
+	}
 	if from := l.openStream(stream.Context()); from != nil {
 		defer from.closeStream()
 	}
