@@ -69,14 +69,19 @@ func (d Day) Has(tenant string) bool {
 }
 
 // Rows yields a tenant's rows, or all if tenant is empty, by key. It reuses one Row, so copy a row to keep it.
-func (d Day) Rows(tenant string) iter.Seq[*Row] {
+func (d Day) Rows(tenant string) iter.Seq[*Row] { return d.scan(tenant, tenant != "") }
+
+// From is Rows for a tenant and all that sort after it.
+func (d Day) From(tenant string) iter.Seq[*Row] { return d.scan(tenant, false) }
+
+func (d Day) scan(tenant string, only bool) iter.Seq[*Row] {
 	return func(yield func(*Row) bool) {
 		first := packKey(Key{Tenant: tenant})
 		at, _ := d.rows.seek(first)
 		r, current := Row{Key: Key{Tenant: tenant}}, new(reader(first)).text()
 		for row := range d.rows.from(at) {
 			if next := row.text(); next != current {
-				if tenant != "" {
+				if only {
 					return
 				}
 				current, r.Tenant = next, next.unpack()

@@ -18,6 +18,8 @@ type page struct {
 	// probe and hint speed up the search for a group, which is mostly near the one before.
 	probe Row
 	hint  btree.PathHint
+	// last is the row that was added to last. Most of the ledger's rows are in the same group as the one before.
+	last *Row
 }
 
 func newPage(after Group, limit int) *page {
@@ -39,6 +41,10 @@ func (p *page) mayHave(period string) bool {
 }
 
 func (p *page) add(g Group, used *admission.UsageTotals) {
+	if p.last != nil && slices.Equal(g, p.last.Group) {
+		p.last.Add(used)
+		return
+	}
 	if end := p.end(); slices.Compare(g, p.after) <= 0 || (end != nil && slices.Compare(g, end) > 0) {
 		return
 	}
@@ -52,4 +58,5 @@ func (p *page) add(g Group, used *admission.UsageTotals) {
 		}
 	}
 	row.Add(used)
+	p.last = row
 }

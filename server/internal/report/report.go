@@ -173,11 +173,11 @@ func (q *Query) incompleteDates(days []day) (dates []string) {
 }
 
 // Run returns the first q.Limit groups after q.After. It keeps only that many rows in memory, however many the
-// ledger has. With Top it also keeps one sum for each value that it ranks.
+// ledger has. With Top it also keeps one sum for each category or key value that it ranks.
 func (q *Query) Run(ctx context.Context, ledger *admission.UsageLedger) (Page, error) {
 	days, dimensions := q.days(ledger), q.Dimensions()
 	detailed, folded := slices.ContainsFunc(dimensions, func(name string) bool { return name != Tenant }), false
-	kept := q.topValues(ctx, days)
+	kept := q.topValues(ctx, ledger)
 	p, group := newPage(q.After, q.Limit), make(Group, 1+len(dimensions))
 	for _, d := range days {
 		group[0] = d.period

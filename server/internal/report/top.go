@@ -3,6 +3,7 @@ package report
 import (
 	"cmp"
 	"context"
+	"math"
 	"strings"
 
 	"github.com/admitd/admit/admission"
@@ -30,12 +31,21 @@ func MeasureNamed(name string) Measure {
 }
 
 // topValues returns the values that the query keeps, or nil for all.
-func (q *Query) topValues(ctx context.Context, days []day) map[string]bool {
+func (q *Query) topValues(ctx context.Context, ledger *admission.UsageLedger) map[string]bool {
 	if q.Top == 0 {
 		return nil
 	}
-	sums, dimension := map[string]float64{}, q.Dimensions()[0]
-	for _, d := range days {
+	kept, dimension := map[string]bool{}, q.Dimensions()[0]
+	if dimension == Tenant && q.Tenant == "" { // there can be millions
+		var tenants TenantRanking
+		tenants.Advance(ctx, q, ledger, math.MaxInt)
+		for _, r := range tenants.top {
+			kept[r.Group[1]] = true
+		}
+		return kept
+	}
+	sums := map[string]float64{}
+	for _, d := range q.days(ledger) {
 		for r := range untilCancelled(ctx, d.Rows(q.Tenant)) {
 			sums[valueOf(&r.Key, dimension)] += float64(q.Measure(&r.Totals))
 		}
@@ -52,7 +62,6 @@ func (q *Query) topValues(ctx context.Context, days []day) map[string]bool {
 	for value, sum := range sums {
 		ranked.add(total{value, sum})
 	}
-	kept := map[string]bool{}
 	for _, t := range ranked.first() {
 		kept[t.value] = true
 	}
