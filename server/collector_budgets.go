@@ -1,7 +1,6 @@
 package server
 
 import (
-	"maps"
 	"strconv"
 	"sync"
 
@@ -43,6 +42,8 @@ type passedBudgets map[budgetThreshold]float64
 type budgetThreshold struct {
 	bucket  string
 	percent int64
+	// resetsAt is Budget.ResetsAt. The count is void from then on, without waiting for another pass.
+	resetsAt admission.Wall
 }
 
 func (p passedBudgets) count(list []admission.Budget) {
@@ -50,10 +51,21 @@ func (p passedBudgets) count(list []admission.Budget) {
 		b := &list[i]
 		for _, percent := range []int64{admission.BudgetWarningPercent, 100} {
 			if (b.Tenant == "" || b.Spent+b.Reserved > 0) && b.Passed(percent) {
-				p[budgetThreshold{b.Bucket, percent}]++
+				p[budgetThreshold{b.Bucket, percent, b.ResetsAt}]++
 			}
 		}
 	}
+}
+
+// inForce returns the counts whose windows have not ended by w, summed by bucket and percentage.
+func (p passedBudgets) inForce(w admission.Wall) passedBudgets {
+	sums := passedBudgets{}
+	for t, n := range p {
+		if t.resetsAt == 0 || w < t.resetsAt {
+			sums[budgetThreshold{bucket: t.bucket, percent: t.percent}] += n
+		}
+	}
+	return sums
 }
 
 // Describe implements prometheus.Collector.
@@ -69,12 +81,16 @@ func (c *budgetCollector) Collect(ch chan<- prometheus.Metric) {
 	for _, p := range policy.Pools {
 		pass := c.advance(p.Name, c.passes[p.Name])
 		passes[p.Name] = pass
-		passed := maps.Clone(pass.current)
-		for t, n := range pass.last {
-			passed[t] = max(passed[t], n)
-		}
-		c.replica.ViewAt(raftstore.ReadPoint{}, func(st *admission.State, at admission.Instant, _ admission.Wall) {
-			passed.count(st.Budgets(at, p.Name, ""))
+		var passed passedBudgets
+		c.replica.ViewAt(raftstore.ReadPoint{}, func(st *admission.State, at admission.Instant, w admission.Wall) {
+			pool := passedBudgets{}
+			pool.count(st.Budgets(at, p.Name, ""))
+			passed = pass.current.inForce(w)
+			for _, others := range []passedBudgets{pass.last, pool} {
+				for t, n := range others.inForce(w) {
+					passed[t] = max(passed[t], n)
+				}
+			}
 		})
 		for t, n := range passed {
 			ch <- prometheus.MustNewConstMetric(budgetsPassed, prometheus.GaugeValue, n, p.Name, t.bucket, strconv.FormatInt(t.percent, 10))

@@ -100,9 +100,10 @@ func TestAScrapeCountsBudgetsInBoundedSteps(t *testing.T) {
 	if got, want := fmt.Sprint(scrape(6)), "[2010 4020 5025 5025 5025 5025]"; got != want {
 		t.Errorf("two passes count %s, want %s", got, want)
 	}
+	scrape(1) // a reset also clears what the current pass has counted
 	s.now = s.now.AddDate(0, 1, 0)
 	s.apply()
-	if got, want := fmt.Sprint(scrape(3)), "[5025 5025 0]"; got != want {
+	if got, want := fmt.Sprint(scrape(3)), "[0 0 0]"; got != want {
 		t.Errorf("the pass after a reset counts %s, want %s", got, want)
 	}
 }
