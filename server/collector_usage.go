@@ -22,51 +22,71 @@ var (
 		"Settled amount of a meter in today's usage ledger; money is in currency units.", []string{"pool", "tenant", "meter"}, nil)
 )
 
-// UsageCollector returns a collector for one scrape, of today's usage by each pool's costliest tenants. The policy's
-// usage.metrics_tenants sets how many. It reads every row of the day, so it stops when ctx ends. New does not register
-// it, because a registry gives its collectors no context.
-func (s *Server) UsageCollector(ctx context.Context) prometheus.Collector {
-	return usageCollector{ctx, s.router.store}
-}
+// usageRowsPerScrape is how many of today's rows a scrape reads in each pool. It is the highest usage.rows_per_day, so
+// only a pool with more tenants than that in one day needs several scrapes.
+const usageRowsPerScrape = 100_000
 
+// usageCollector reports today's usage by each pool's costliest tenants. The policy's usage.metrics_tenants sets how many.
+//
+// The ledger does not rank its tenants, which would slow every release. So, like budgetCollector, each scrape continues
+// one pass over them. It reports the last pass that was completed today, because a partial sum would look like a fall.
 type usageCollector struct {
-	scrape  context.Context
 	replica Replica
+
+	mu     sync.Mutex
+	passes map[usageSubject]usagePass
 }
 
-func (usageCollector) Describe(ch chan<- *prometheus.Desc) {
+// usageSubject is what a pass ranks. When it changes, a new pass begins.
+type usageSubject struct {
+	pool, date string
+	tenants    int
+}
+
+type usagePass struct {
+	current report.TenantRanking
+	last    []*report.Row
+}
+
+func (*usageCollector) Describe(ch chan<- *prometheus.Desc) {
 	for _, d := range []*prometheus.Desc{todayGrants, todaySlotTime, todayCost, todayAmount} {
 		ch <- d
 	}
 }
 
-func (c usageCollector) Collect(ch chan<- prometheus.Metric) {
+func (c *usageCollector) Collect(ch chan<- prometheus.Metric) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
 	gauge := func(d *prometheus.Desc, v float64, labels ...string) {
 		ch <- prometheus.MustNewConstMetric(d, prometheus.GaugeValue, v, labels...)
 	}
 	var policy admission.Policy
 	c.replica.ViewAt(raftstore.ReadPoint{}, func(st *admission.State, _ admission.Instant, _ admission.Wall) { policy, _, _ = st.Policy() })
 	image := sync.OnceValue(c.replica.Image)
+	passes := map[usageSubject]usagePass{} // without those of removed pools and past days
 	for _, p := range policy.Pools {
-		if p.Usage.MetricsTenants > 0 {
-			collectToday(c.scrape, gauge, image(), p.Name, int(p.Usage.MetricsTenants))
+		if p.Usage.MetricsTenants == 0 {
+			continue
 		}
+		ledger, failed := image().Usage(p.Name)
+		if failed != nil { // the pool is sealed for a move or has moved, or the policy has just removed it or its ledger
+			continue
+		}
+		of := usageSubject{p.Name, report.Today(ledger, image().Header().W), int(p.Usage.MetricsTenants)}
+		q := &report.Query{From: of.date, To: of.date, Top: of.tenants, Measure: report.Cost}
+		pass := c.passes[of]
+		if pass.current.Advance(context.Background(), q, ledger, usageRowsPerScrape) {
+			pass = usagePass{last: pass.current.Rows()}
+		}
+		passes[of] = pass
+		collectToday(gauge, p.Name, pass.last)
 	}
+	c.passes = passes
 }
 
-func collectToday(ctx context.Context, gauge func(*prometheus.Desc, float64, ...string), image *admission.Image, pool string, tenants int) {
-	ledger, failed := image.Usage(pool)
-	if failed != nil { // the pool is sealed for a move or has moved, or the policy has just removed it or its ledger
-		return
-	}
-	today := report.Today(ledger, image.Header().W)
-	q := report.Query{From: today, To: today, By: []string{report.Tenant}, Top: tenants, Measure: report.Cost, Limit: tenants + 1}
-	page, err := q.Run(ctx, ledger)
-	if err != nil { // the scraper has left
-		return
-	}
-	for _, r := range page.Rows {
-		tenant := q.Values(r.Group)[report.Tenant]
+func collectToday(gauge func(*prometheus.Desc, float64, ...string), pool string, rows []*report.Row) {
+	for _, r := range rows {
+		tenant := r.Group[1]
 		gauge(todayGrants, float64(r.Grants), pool, tenant)
 		gauge(todaySlotTime, float64(r.SlotMicros)/1e6, pool, tenant)
 		gauge(todayCost, float64(r.Cost), pool, tenant)

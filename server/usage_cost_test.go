@@ -5,13 +5,13 @@ import (
 	"errors"
 	"fmt"
 	"runtime"
+	"strings"
 	"sync/atomic"
 	"syscall"
 	"testing"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
-	"github.com/prometheus/client_golang/prometheus/testutil"
 
 	"github.com/admitd/admit/admission"
 	"github.com/admitd/admit/internal/calendar"
@@ -108,6 +108,65 @@ func TestAScrapeCountsBudgetsInBoundedSteps(t *testing.T) {
 	}
 }
 
+func TestAScrapeReadsUsageInBoundedSteps(t *testing.T) {
+	s := newCustomerStore(100_000+1000, 2)
+	reg := prometheus.NewRegistry()
+	reg.MustRegister(&usageCollector{replica: s})
+	scrape := func(want string) {
+		t.Helper()
+		var got []string
+		for _, f := range apitest.Succeeds(reg.Gather())(t) {
+			for _, m := range f.GetMetric() {
+				if f.GetName() == "admit_usage_today_cost" {
+					got = append(got, fmt.Sprintf("%s=%.0f", m.GetLabel()[1].GetValue(), m.GetGauge().GetValue()))
+				}
+			}
+		}
+		if fmt.Sprint(got) != want {
+			t.Errorf("got %v, want %s", got, want)
+		}
+	}
+	const first = "[(other)=50548500 customer-0000857=1000 customer-0001857=1000]"
+	scrape("[]")
+	scrape(first)
+	s.apply(&admission.Acquire{Pool: "llm", Tenant: customerName(0), RateOnly: true, Cost: 999})
+	scrape(first)
+	scrape("[(other)=50549499 customer-0000000=1000 customer-0000857=1000]")
+
+	s.apply(&admission.Acquire{Pool: "llm", Tenant: customerName(1), RateOnly: true, Cost: 1})
+	apitest.Succeeds(reg.Gather())(t) // the day ends in the middle of a pass
+	s.now = s.now.AddDate(0, 0, 1)
+	s.apply(&admission.Acquire{Pool: "llm", Tenant: customerName(1), RateOnly: true, Cost: 5})
+	scrape("[customer-0000001=5]")
+}
+
+func TestTheTopTenantsNeedNoMemoryForEachCustomer(t *testing.T) {
+	const customers = 20_000
+	s := newCustomerStore(customers, 0)
+	// The highest sum is not the highest of any day, and the days have different tenants.
+	for day := range 3 {
+		s.now = s.now.AddDate(0, 0, 1)
+		s.apply(&admission.Acquire{Pool: "llm", Tenant: customerName(day), RateOnly: true, Cost: 500})
+		s.apply(&admission.Acquire{Pool: "llm", Tenant: customerName(5000), RateOnly: true, Cost: 333})
+	}
+	req, usage := topTen(), s.usage()
+	req.Top = 7
+	var before, after runtime.MemStats
+	runtime.ReadMemStats(&before)
+	resp := apitest.Succeeds(usage.GetUsage(t.Context(), req))(t)
+	runtime.ReadMemStats(&after)
+	if bytes := after.TotalAlloc - before.TotalAlloc; bytes > 20*customers {
+		t.Errorf("allocated %d bytes", bytes)
+	}
+	var got string
+	for _, r := range resp.GetRows() {
+		got += fmt.Sprint(strings.TrimPrefix(r.GetGroup()["tenant"], "customer-000"), "=", r.GetCost(), " ")
+	}
+	if want := "(other)=10005499 0857=1000 1857=1000 2857=1000 3857=1000 4857=1000 5000=1000 5857=1000 "; got != want {
+		t.Errorf("got %s, want %s", got, want)
+	}
+}
+
 func TestListBudgetsAllocatesNothingForEachCustomer(t *testing.T) {
 	const customers = 5000
 	usage := newCustomerStore(customers, 0).usage()
@@ -129,7 +188,7 @@ func TestListBudgetsAllocatesNothingForEachCustomer(t *testing.T) {
 
 func TestACancelledReadStops(t *testing.T) {
 	const customers = 10_000
-	s := newCustomerStore(customers, 10)
+	s := newCustomerStore(customers, 0)
 
 	ctx, cancel := context.WithCancel(t.Context())
 	rows := 0
@@ -141,10 +200,6 @@ func TestACancelledReadStops(t *testing.T) {
 	ledger, _ := s.Image().Usage("llm")
 	if _, err := q.Run(ctx, ledger); !errors.Is(err, context.Canceled) || rows > customers/2 {
 		t.Errorf("a usage report read %d rows: %v", rows, err)
-	}
-
-	if open, left := testutil.CollectAndCount(usageCollector{t.Context(), s}), testutil.CollectAndCount(usageCollector{ctx, s}); open == 0 || left != 0 {
-		t.Errorf("a scrape has %d usage metrics, and %d after the scraper has left", open, left)
 	}
 
 	ctx, cancel = context.WithCancel(t.Context())
@@ -170,8 +225,9 @@ func BenchmarkCustomerReads(b *testing.B) {
 	}
 	for _, customers := range []int{100_000, 1_000_000} {
 		b.Run(fmt.Sprint("customers=", customers), func(b *testing.B) {
-			s, ctx := newCustomerStore(customers, 0), b.Context()
-			reg := s.registry()
+			s, ctx := newCustomerStore(customers, 10), b.Context()
+			reg, today := s.registry(), prometheus.NewRegistry()
+			today.MustRegister(&usageCollector{replica: s})
 			run := func(name string, read func() (any, error)) {
 				b.Run(name, func(b *testing.B) {
 					b.ReportAllocs()
@@ -186,10 +242,18 @@ func BenchmarkCustomerReads(b *testing.B) {
 				})
 			}
 			run("scrape", func() (any, error) { return reg.Gather() })
+			run("metrics_tenants", func() (any, error) { return today.Gather() })
 			run("budgets", func() (any, error) {
 				return s.usage().ListBudgets(ctx, &admitv1.ListBudgetsRequest{Pool: "llm", Stale: true})
 			})
 			run("top", func() (any, error) { return s.usage().GetUsage(ctx, topTen()) })
+			for day := range 7 { // a tenth of the customers come each day
+				s.now = s.now.AddDate(0, 0, 1)
+				for i := day; i < customers; i += 10 {
+					s.apply(&admission.Acquire{Pool: "llm", Tenant: customerName(i), RateOnly: true, Cost: 1})
+				}
+			}
+			run("top of a week", func() (any, error) { return s.usage().GetUsage(ctx, topTen()) })
 		})
 	}
 }

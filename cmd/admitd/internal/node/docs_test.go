@@ -26,7 +26,6 @@ func TestEveryMetricIsDocumented(t *testing.T) {
 	go func() {
 		defer close(descs)
 		n.reg.Describe(descs)
-		n.server.UsageCollector(t.Context()).Describe(descs)
 	}()
 	has := map[string]bool{}
 	for d := range descs {

@@ -11,7 +11,6 @@ import (
 	"net/http/pprof"
 	"time"
 
-	"github.com/prometheus/client_golang/prometheus"
 	"github.com/prometheus/client_golang/prometheus/promhttp"
 
 	"github.com/admitd/admit/internal/saturation"
@@ -32,7 +31,10 @@ import (
 //   - /json and /healthcheck: ShouldRateLimit and /readyz as envoyproxy/ratelimit serves them.
 func (n *Node) serveHTTP(context.Context) error {
 	mux := http.NewServeMux()
-	mux.Handle("GET /metrics", n.guarded((*server.Permissions).MayScrape, "metrics, admin or an unscoped reader", http.HandlerFunc(n.serveMetrics)))
+	mux.Handle("GET /metrics", n.guarded((*server.Permissions).MayScrape, "metrics, admin or an unscoped reader", promhttp.HandlerFor(n.reg, promhttp.HandlerOpts{
+		ErrorLog:      slog.NewLogLogger(n.log.Handler(), slog.LevelError),
+		ErrorHandling: promhttp.ContinueOnError,
+	})))
 	if n.cfg.Profiles {
 		mux.Handle("GET /debug/pprof/", n.guarded((*server.Permissions).IsAdmin, "admin", profiles()))
 	}
@@ -69,18 +71,6 @@ func (n *Node) serveHTTP(context.Context) error {
 		return nil
 	})
 	return nil
-}
-
-// serveMetrics serves the node's registry, and the usage metrics, which need the scrape's context.
-func (n *Node) serveMetrics(w http.ResponseWriter, r *http.Request) {
-	usage := prometheus.NewRegistry()
-	if n.api.Load() != nil {
-		usage.MustRegister(n.server.UsageCollector(r.Context()))
-	}
-	promhttp.HandlerFor(prometheus.Gatherers{n.reg, usage}, promhttp.HandlerOpts{
-		ErrorLog:      slog.NewLogLogger(n.log.Handler(), slog.LevelError),
-		ErrorHandling: promhttp.ContinueOnError,
-	}).ServeHTTP(w, r)
 }
 
 // profiles serves the pprof endpoints. A profile may outlast the server's write timeout,
