@@ -177,8 +177,14 @@ func (q *Query) incompleteDates(days []day) (dates []string) {
 func (q *Query) Run(ctx context.Context, ledger *admission.UsageLedger) (Page, error) {
 	days, dimensions := q.days(ledger), q.Dimensions()
 	detailed, folded := slices.ContainsFunc(dimensions, func(name string) bool { return name != Tenant }), false
-	kept := q.topValues(ctx, ledger)
 	p, group := newPage(q.After, q.Limit), make(Group, 1+len(dimensions))
+	if q.ranksTenants() && len(q.By) == 1 { // the ranking has all the sums, so the rows need not be read again
+		for _, r := range q.rankTenants(ctx, ledger).Rows() {
+			p.add(r.Group, &r.UsageTotals)
+		}
+		return Page{Rows: p.rows.Items(), IncompleteDates: q.incompleteDates(days)}, ctx.Err()
+	}
+	kept := q.topValues(ctx, ledger)
 	for _, d := range days {
 		group[0] = d.period
 		if !p.mayHave(d.period) {

@@ -30,16 +30,25 @@ func MeasureNamed(name string) Measure {
 	return nil
 }
 
+// ranksTenants reports whether the query ranks all tenants, of which there can be too many to keep a sum for each.
+func (q *Query) ranksTenants() bool {
+	return q.Top > 0 && q.Tenant == "" && q.Dimensions()[0] == Tenant
+}
+
+func (q *Query) rankTenants(ctx context.Context, ledger *admission.UsageLedger) *TenantRanking {
+	var r TenantRanking
+	r.Advance(ctx, q, ledger, math.MaxInt)
+	return &r
+}
+
 // topValues returns the values that the query keeps, or nil for all.
 func (q *Query) topValues(ctx context.Context, ledger *admission.UsageLedger) map[string]bool {
 	if q.Top == 0 {
 		return nil
 	}
 	kept, dimension := map[string]bool{}, q.Dimensions()[0]
-	if dimension == Tenant && q.Tenant == "" { // there can be millions
-		var tenants TenantRanking
-		tenants.Advance(ctx, q, ledger, math.MaxInt)
-		for _, r := range tenants.top {
+	if q.ranksTenants() {
+		for _, r := range q.rankTenants(ctx, ledger).top {
 			kept[r.Group[1]] = true
 		}
 		return kept
