@@ -252,34 +252,6 @@ func BenchmarkMemory(b *testing.B) {
 	}
 }
 
-// BenchmarkMemoryByShape reports the live heap of a due job with IDs of 36 bytes, and the estimate in memory_row.go.
-func BenchmarkMemoryByShape(b *testing.B) {
-	const jobs = 100_000
-	id := func(i int) string { return fmt.Sprintf("%036d", i) }
-	for name, shape := range map[string]func(i int) JobSpec{
-		"plain":   func(i int) JobSpec { return JobSpec{Tenant: "t", Key: id(i)} },
-		"ordered": func(i int) JobSpec { return JobSpec{Tenant: "t", Key: id(i), LockKey: id(i), Ordered: true} },
-		"route":   func(i int) JobSpec { return JobSpec{Tenant: "t", Key: id(i), Route: id(i)} },
-		"group":   func(i int) JobSpec { return JobSpec{Tenant: "t", Key: id(i), Group: id(i)} },
-		"tenant":  func(i int) JobSpec { return JobSpec{Tenant: id(i), Key: id(i)} },
-	} {
-		b.Run(name, func(b *testing.B) {
-			for b.Loop() {
-				before := liveHeap()
-				s := newBench(marketing)
-				for i := range jobs {
-					s.apply(0, &Schedule{Pool: "p", Jobs: []JobSpec{shape(i)}})
-				}
-				for s.countingDue() {
-					s.apply(0)
-				}
-				b.ReportMetric(float64(liveHeap()-before)/jobs, "B/job")
-				b.ReportMetric(float64(s.Memory().Used)/jobs, "estimated-B/job")
-			}
-		})
-	}
-}
-
 func liveHeap() int64 {
 	runtime.GC()
 	runtime.GC()

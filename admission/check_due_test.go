@@ -5,6 +5,7 @@ import (
 
 	"github.com/admitd/admit/admission/internal/collection"
 	"github.com/admitd/admit/admission/internal/limit"
+	"github.com/admitd/admit/admission/internal/slab"
 )
 
 // This file is the part of check that verifies the indexes of due queues, routes and groups.
@@ -26,7 +27,7 @@ func (c *census) checkQueues() {
 		c.equal(where+" is in a paused group", q.inPausedGroup(), paused)
 		c.equal(where+" is paused by a group", q.paused() && q.owner == nil, false)
 		queues[q.route]++
-		queued, anyQueued := q.firstIn(c.due.queued)
+		queued, anyQueued := c.due.queued.firstFrom(slab.Cursor{}, q.start())
 		if q.row == nil {
 			dormant[f.lane]++
 			c.equal(where+" timer", q.timer, c.soonest(q, queued, anyQueued))
@@ -42,7 +43,7 @@ func (c *census) checkQueues() {
 		if q.timer.queue != nil {
 			counting[f.lane]++
 		}
-		c.equal(where+" knows its first entry", q.first.usage() == queued.job.usage() && q.first.seq == queued.job.seq, true)
+		c.equal(where+" knows its first entry", q.first.export(), c.due.jobs.job(queued.ref).export())
 		switch {
 		case q.paused():
 			c.equal(where+" is parked while it is paused", q.row.parking.parked(), false)
@@ -141,33 +142,31 @@ func (c *census) checkParked(where string, f *flow, at parking) {
 
 // soonest returns the timer that q should have: the earliest of first (if ok) and its delayed
 // entries.
-func (c *census) soonest(q *queue, first queueKey, ok bool) queueDue {
+func (c *census) soonest(q *queue, first treeItem, ok bool) queueDue {
 	at := queueDue{}
 	if ok {
 		at = queueDue{first.at, q}
 	}
-	collection.Scan(c.due.delayed, func(d queueKey) bool {
-		if d.queue == q.num && (at.queue == nil || d.at.compare(at.at) < 0) {
+	for ref := range c.due.delayed.From(slab.Cursor{}) {
+		if d := c.due.delayed.keyOf(ref); d.queue == q.handle && (at.queue == nil || d.at.compare(at.at) < 0) {
 			at = queueDue{d.at, q}
 		}
-		return true
-	})
+	}
 	return at
 }
 
-func (c *census) checkReady(where string, q *queue, queued queueKey, anyQueued bool) {
+func (c *census) checkReady(where string, q *queue, queued treeItem, anyQueued bool) {
 	counted := int64(0)
-	next, anyNext := queueKey{}, false
-	collection.Scan(c.due.queued, func(s queueKey) bool {
-		if s.queue == q.num {
+	next, anyNext := treeItem{}, false
+	for ref := range c.due.queued.From(slab.Cursor{}) {
+		if s := c.due.queued.keyOf(ref); s.queue == q.handle {
 			if s.at.compare(q.row.countedTo) <= 0 {
 				counted++
 			} else if !anyNext {
-				next, anyNext = s, true
+				next, anyNext = treeItem{s.at, ref}, true
 			}
 		}
-		return true
-	})
+	}
 	c.equal(where+" due", q.counted, counted)
 	c.equal(where+" next timer", q.timer, c.soonest(q, next, anyNext))
 	if q.timer.queue != nil {
@@ -225,13 +224,13 @@ func (c *census) checkGroups() {
 // checkGroupProgress recounts each group's jobs by state.
 func (c *census) checkGroupProgress() {
 	counted := map[groupKey]GroupProgress{}
-	collection.Scan(c.due.jobs, func(i jobItem) bool {
-		key := groupKey{i.row.flow().tenant, i.row.queue.group}
+	for _, e := range c.due.jobs.list() {
+		key := groupKey{e.flow().tenant, e.queue.group}
 		if key.name == "" {
-			return true
+			continue
 		}
 		g := counted[key]
-		switch i.row.state {
+		switch e.state {
 		case jobQueued:
 			g.Queued++
 		case jobClaimed:
@@ -240,8 +239,7 @@ func (c *census) checkGroupProgress() {
 			g.Dead++
 		}
 		counted[key] = g
-		return true
-	})
+	}
 	c.equal("groups with jobs", c.due.groupTallies.Len(), len(counted))
 	for key, want := range counted {
 		want.Name = key.name

@@ -20,12 +20,11 @@ func RestoredCopy(t tester, s *State) *State { return restored(t, s) }
 func (c *census) checkEntryKeys(p *pool) {
 	keyed, ordered, firsts := map[*tenant]int64{}, 0, map[lockName]*dueJob{}
 	var all []*dueJob
-	collection.Scan(c.due.jobs, func(i jobItem) bool {
-		if e, t := i.row, i.row.flow().tenant; t.pool == p && e.terms().keyed() {
+	for _, e := range c.due.jobs.list() {
+		if t := e.flow().tenant; t.pool == p && e.terms().keyed() {
 			all, keyed[t] = append(all, e), keyed[t]+1
 		}
-		return true
-	})
+	}
 	for _, e := range all {
 		if name := (lockName{e.flow().tenant, e.terms().lock}); e.hasPlaceInOrder() {
 			indexed, _ := p.ordered.Get(e.orderKey())
@@ -90,12 +89,12 @@ func (c *census) checkRuns(p *pool) {
 		c.equal("cancelled runs of "+at.key, c.due.cancelledRuns.Get(at), n)
 	}
 	c.equal("keys with cancelled runs", c.due.cancelledRuns.Len(), len(cancelled))
-	for _, i := range c.due.jobs.Items() {
-		if e := i.row; e.flow().tenant.pool == p && e.state == jobQueued && !e.terms().keyed() {
+	for _, e := range c.due.jobs.list() {
+		if e.flow().tenant.pool == p && e.state == jobQueued && !e.terms().keyed() {
 			c.equal("entry "+e.key+" is parked behind a run", e.queue.keys.follows, c.waitsForRun(e))
 		}
-		if i.occurrence != 0 {
-			others[i.row.flow().tenant]++
+		if e.occurrence != 0 {
+			others[e.flow().tenant]++
 		}
 	}
 	for _, t := range p.tenants.Unordered() {

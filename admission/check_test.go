@@ -8,6 +8,7 @@ import (
 
 	"github.com/admitd/admit/admission/internal/collection"
 	"github.com/admitd/admit/admission/internal/limit"
+	"github.com/admitd/admit/admission/internal/slab"
 )
 
 // This file defines check, which recomputes a State's derived data, and its checks of rows, due
@@ -137,11 +138,16 @@ func (c *census) checkEntries() {
 	entries, dead := map[*pool]int64{}, map[*pool]int64{}
 	tenants, lanes, retrying := map[*tenant]int64{}, map[*lane]int64{}, map[*lane]int{}
 	categories := map[*pool]map[string]int64{}
-	queued, delayed := 0, 0
-	collection.Scan(c.due.jobs, func(i jobItem) bool {
-		e, f := i.row, i.row.flow()
+	queued, delayed, kinds, records := 0, 0, map[jobKind]bool{}, map[*queue]uint32{}
+	for _, e := range c.due.jobs.list() {
+		f := e.flow()
 		where := "entry " + f.tenant.id + "/" + e.key
-		c.equal(where+" is keyed by its names", jobItem{i.tenant, i.key, i.occurrence, e}, e.item())
+		c.equal(where+" is found by its name", c.due.jobs.seek(new(slab.Cursor), e.storedAs()), e.ref)
+		c.equal(where+" is packed unless it is claimed", e.packed, e.state != jobClaimed)
+		kinds[jobKind{f.tenant, e.category}] = true
+		if e.packed {
+			records[e.queue]++
+		}
 		c.equal(where+" has a known flow", f.row != nil && slices.Contains(f.tenant.flows, f), true)
 		c.equal(where+" is dead or redriven if it is an occurrence", e.occurrence == 0 || e.state == jobDead || e.extra.redriven, true)
 		c.equal(where+" is not dead if it recurs", e.recur == nil || e.state != jobDead, true)
@@ -165,25 +171,31 @@ func (c *census) checkEntries() {
 			c.checkQueued(where, e)
 			if e.tried() {
 				retrying[f.lane]++
-				tree, item := f.lane.retrying.slot(e)
-				indexed, found := tree.Get(item)
-				c.equal(where+" is among its lane's retries", found, true)
-				c.equal(where+" is indexed with its last failure", indexed.failure == item.failure, true)
+				c.equal(where+" is among its lane's retries", f.lane.retrying.treeFor(e).has(e, treeKey{at: e.retryPlace()}), true)
 			}
 		case jobClaimed:
 			c.claims[e.claim] = e
 			c.equal(where+" is claimed by a live permit that names it", c.holds(e), true)
 		case jobDead:
 			dead[p]++
-			_, expires := p.expiringDead.Get(deadKey{seq: e.seq})
-			c.equal("dead letter "+e.key+" expires", expires, !e.stopsOrder())
-			at, ok := p.deadLetters.Get(deadKey{seq: e.seq})
-			c.equal(where+" is among the dead letters", ok && at.job == e, true)
+			key := treeKey{at: place{seq: e.seq}}
+			c.equal("dead letter "+e.key+" expires", p.expiringDead.has(e, key), !e.stopsOrder())
+			c.equal(where+" is among the dead letters", p.deadLetters.has(e, key), true)
+			c.equal(where+" shares its queue", c.due.deadQueues.Get(e.queue.name()).queue == e.queue, true)
 		default:
 			c.Errorf("%s is in no state: %d", where, e.state)
 		}
-		return true
-	})
+	}
+	c.equal("kinds of jobs", c.due.jobs.kinds.Len(), len(kinds))
+	c.equal("rows of jobs", c.due.jobs.rows.Len(), len(c.claims))
+	c.equal("queues that records name", c.due.jobs.queues.Len(), len(records))
+	c.equal("settings without a record", len(records) == 0 && c.due.jobs.settings.Len() > 0, false)
+	for q, n := range records {
+		c.equal("records that name a queue", q.records, n)
+	}
+	for _, q := range c.due.deadQueues.Unordered() {
+		c.equal("dead letters from a queue", q.letters, int64(max(records[q.queue], 1)))
+	}
 	c.equal("entries queued", c.due.queued.Len(), queued)
 	c.equal("entries delayed", c.due.delayed.Len(), delayed)
 	for _, p := range c.pools.list {
@@ -204,10 +216,8 @@ func (c *census) checkEntries() {
 func (c *census) checkQueued(where string, e *dueJob) {
 	c.equal(where+" is in the queue of its names", c.due.queueOf(e.queue.name()) == e.queue, true)
 	c.equal(where+" is delayed only for a retry", !e.delayed || e.due > e.first, true)
-	queued, _ := c.due.queued.Get(queueKey{queue: e.queue.num, at: e.place()})
-	late, _ := c.due.delayed.Get(queueKey{queue: e.queue.num, at: place{e.due, e.seq}})
-	c.equal(where+" is queued", queued.job == e, !e.delayed)
-	c.equal(where+" is delayed", late.job == e, e.delayed)
+	c.equal(where+" is queued", c.due.queued.has(e, e.queue.key(e.place())), !e.delayed)
+	c.equal(where+" is delayed", c.due.delayed.has(e, e.queue.key(place{e.due, e.seq})), e.delayed)
 }
 
 // checkPermits recounts the slots in use, and checks what each permit holds [I4, I5].

@@ -229,8 +229,7 @@ func (c *census) checkQuotas(p *pool) {
 	c.equal(where+" parked waiters", int64(p.parked.Len()), parked)
 	c.checkWaking(p)
 	deadlines, oversized := 0, 0
-	for _, i := range c.due.jobs.Items() {
-		e := i.row
+	for _, e := range c.due.jobs.list() {
 		if e.flow().lane.pool != p {
 			continue
 		}
@@ -242,8 +241,7 @@ func (c *census) checkQuotas(p *pool) {
 		}
 		if e.state == jobQueued && e.deadline() != 0 {
 			deadlines++
-			found, _ := p.jobDeadlines.Get(jobDeadline{at: e.deadline(), seq: e.seq})
-			c.equal(where+" knows the deadline of "+e.key, found.job == e, true)
+			c.equal(where+" knows the deadline of "+e.key, p.jobDeadlines.has(e, treeKey{at: place{e.deadline(), e.seq}}), true)
 		}
 	}
 	c.equal(where+" costly entries", p.costlyJobs, costly)

@@ -1,11 +1,5 @@
 package admission
 
-import (
-	"strings"
-
-	"github.com/admitd/admit/admission/internal/collection"
-)
-
 // CancelEntries removes the jobs, in any state, that match every filter that is set, a bounded number at
 // a time. Its result is a *CancelResult.
 type CancelEntries struct {
@@ -51,11 +45,11 @@ func (s *State) cancelJobs(op *CancelEntries) *CancelResult {
 	if p == nil {
 		return &CancelResult{Err: s.moves.notServed(op.Pool)}
 	}
-	var found []jobItem
+	var found []jobName
 	res := &CancelResult{}
-	res.Next = s.scanMatching(p, op, func(e *dueJob) bool {
-		if op.From.Heads || !e.hasPlaceInOrder() || e.hasPredecessor() {
-			found = append(found, e.item())
+	res.Next = s.scanMatching(p, op, func(v *jobView) bool {
+		if e := v.job(); op.From.Heads || !e.hasPlaceInOrder() || e.hasPredecessor() {
+			found = append(found, e.storedAs())
 		}
 		return len(found) < MaxCancel
 	})
@@ -63,9 +57,9 @@ func (s *State) cancelJobs(op *CancelEntries) *CancelResult {
 		res.Next.Heads = true
 	}
 	for _, at := range found {
-		at, _ = s.due.jobs.Get(at) // removing an ordered predecessor may have replaced the row
+		e := s.due.jobs.job(s.due.jobs.seek(&s.due.jobs.last, at)) // removing an ordered predecessor may have changed it
 		res.Cancelled++
-		if s.cancelMatching(op, at.row) {
+		if s.cancelMatching(op, e) {
 			res.Claimed++
 		}
 	}
@@ -96,13 +90,13 @@ func (s *State) CheckCancel(op *CancelEntries) (res CancelResult, examples []Lis
 	if p == nil {
 		return CancelResult{Err: s.moves.notServed(op.Pool)}, nil
 	}
-	next := s.scanMatching(p, op, func(e *dueJob) bool {
+	next := s.scanMatching(p, op, func(v *jobView) bool {
 		res.Cancelled++
-		if e.state == jobClaimed && op.selects(e.category, e.queue.group) {
+		if v.state == jobClaimed && op.selects(v.category, v.queue.group) {
 			res.Claimed++
 		}
 		if len(examples) < cancelExamples {
-			examples = append(examples, s.listed(e))
+			examples = append(examples, s.listed(v.job()))
 		}
 		return true
 	})
@@ -112,44 +106,44 @@ func (s *State) CheckCancel(op *CancelEntries) (res CancelResult, examples []Lis
 
 // scanMatching visits the matching jobs from the cursor on, until visit returns false or cancelScanLimit is
 // reached. It returns the cursor to continue from, or zero at the end.
-func (s *State) scanMatching(p *pool, op *CancelEntries, visit func(*dueJob) bool) (next CancelCursor) {
-	from, last := jobItem{tenant: op.From.Tenant, key: op.From.Key, occurrence: op.From.Occurrence}, ^uint64(0)
+func (s *State) scanMatching(p *pool, op *CancelEntries, visit func(*jobView) bool) (next CancelCursor) {
+	from, last := jobName{tenant: op.From.Tenant, key: op.From.Key, occurrence: op.From.Occurrence}, ^uint64(0)
 	if op.Tenant != "" {
 		last = p.tenant(op.Tenant).num // 0 if it is unknown
 		if from.tenant < last {
-			from = jobItem{tenant: last}
+			from = jobName{tenant: last}
 		}
 	}
 	for budget, seek := cancelScanLimit, true; seek; budget -= cancelSeekCost {
 		seek = false
-		collection.Ascend(s.due.jobs, from, func(i jobItem) bool {
-			switch ours := i.row.flow().tenant.pool == p; {
-			case i.tenant > last:
+		for v := range s.due.jobs.from(from) {
+			switch ours := v.tenant.pool == p; {
+			case v.tenant.num > last:
 			case budget <= 0:
-				next = CancelCursor{op.From.Heads, i.tenant, i.key, i.occurrence}
-			case ours && i.key < op.KeyPrefix:
-				from, seek = jobItem{tenant: i.tenant, key: op.KeyPrefix}, true
-			case !ours || !strings.HasPrefix(i.key, op.KeyPrefix):
-				from, seek = jobItem{tenant: i.tenant + 1}, true
+				next = CancelCursor{op.From.Heads, v.tenant.num, string(v.key), v.occurrence}
+			case ours && v.keyBefore(op.KeyPrefix):
+				from, seek = jobName{tenant: v.tenant.num, key: op.KeyPrefix}, true
+			case !ours || !v.keyBegins(op.KeyPrefix):
+				from, seek = jobName{tenant: v.tenant.num + 1}, true
 			default:
 				budget--
-				if op.matches(i.row) && !visit(i.row) {
+				if op.matches(v) && !visit(v) {
 					budget = 0
 				}
-				return true
+				continue
 			}
-			return false
-		})
+			break
+		}
 	}
 	return next
 }
 
-func (op *CancelEntries) matches(e *dueJob) bool {
-	final := e.flow().lane.pool.featureLevel.has(cancelIsFinal)
-	if r := e.pendingRerun(); final && r != nil && op.selects(r.spec.Category, r.spec.Group) {
+func (op *CancelEntries) matches(v *jobView) bool {
+	final := v.tenant.pool.featureLevel.has(cancelIsFinal)
+	if r := v.pendingRerun(); final && r != nil && op.selects(r.spec.Category, r.spec.Group) {
 		return true
 	}
-	return (final || e.state != jobDead) && op.selects(e.category, e.queue.group)
+	return (final || v.state != jobDead) && op.selects(v.category, v.queue.group)
 }
 
 func (op *CancelEntries) selects(category, group string) bool {

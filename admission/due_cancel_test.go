@@ -34,9 +34,9 @@ func TestCancelEntriesRemovesExactlyWhatMatches(t *testing.T) {
 			return
 		}
 		names := func(keep func(*dueJob) bool) (all []string) {
-			for _, i := range s.due.jobs.Items() {
-				if t := i.row.flow().tenant; keep(i.row) {
-					all = append(all, fmt.Sprint(t.pool.name, t.id, i.key, i.occurrence))
+			for _, e := range s.due.jobs.list() {
+				if t := e.flow().tenant; keep(e) {
+					all = append(all, fmt.Sprint(t.pool.name, t.id, e.key, e.occurrence))
 				}
 			}
 			return all

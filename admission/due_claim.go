@@ -88,15 +88,10 @@ func (d *dispatch) pollFor(f *flow) *poll {
 func (d *dispatch) head(f *flow) (*dueJob, bool) {
 	for !f.ring.empty() {
 		q := f.ring.front.ready[0]
-		switch {
-		case q.head.first > d.s.w:
-			d.s.due.unready(q)
-		case q.first.version == d.s.due.version: // so it has no later copy
+		if q.head.first <= d.s.w {
 			return q.first, true
-		default:
-			first, _ := d.s.due.firstQueued(q)
-			return first.job, true
 		}
+		d.s.due.unready(q)
 	}
 	return nil, false
 }

@@ -2,39 +2,52 @@ package admission
 
 import (
 	"cmp"
-	"strings"
 	"time"
 
-	"github.com/admitd/admit/admission/internal/collection"
+	"github.com/admitd/admit/admission/internal/slab"
 )
 
 // A dead letter is a job that failed permanently. It stays in the due index, and in pool.deadLetters in order of
 // failure, until it is replaced or unscheduled (due_schedule.go), redriven, purged, too old, dropped by
 // trimOccurrences, or deleted because its pool has moved.
 
-// deadKey is a dead letter's key in pool.deadLetters.
-type deadKey struct {
-	seq uint64 // the job's seq, assigned by markDead
-	job *dueJob
+// deadQueue is a placeholder that the dead letters from one queue share, so that they keep no other in memory.
+type deadQueue struct {
+	*queue
+	letters int64
 }
 
-func deadKeyLess(a, b deadKey) bool { return a.seq < b.seq }
-
-// indexDead adds a dead letter to its pool's indexes, or removes it. A dead letter that blocks later ordered
+// indexDead packs a dead letter and adds it to its pool's indexes, or removes it. A dead letter that blocks later ordered
 // jobs never expires, because they would then run without it.
 func (x *dueIndex) indexDead(e *dueJob, add bool) {
-	p := e.flow().tenant.pool
-	setOrDelete(p.deadLetters, deadKey{e.seq, e}, add)
+	p, n := e.flow().tenant.pool, int64(-1)
 	if add {
-		e.flow().tenant.chargeJobs(lastQueueBytes)
-		x.tally(e, 0, 1)
-	} else {
-		e.flow().tenant.chargeJobs(-lastQueueBytes)
-		x.tally(e, 0, -1)
+		n = 1
 	}
+	if q := x.countDead(e.queue.name(), n); add {
+		e.queue = q
+		x.jobs.pack(e)
+	}
+	x.tally(e, 0, n)
+	p.deadLetters.set(e, add)
 	if !e.stopsOrder() {
-		setOrDelete(p.expiringDead, deadKey{e.seq, e}, add)
+		p.expiringDead.set(e, add)
 	}
+}
+
+// countDead adds n to the dead letters from a queue, and returns their placeholder.
+func (x *dueIndex) countDead(from queueName, n int64) *queue {
+	from.keys = queueKeys{follows: from.keys.follows} // a redrive takes them from the job's terms
+	q := x.deadQueues.Get(from)
+	if q == nil {
+		q = &deadQueue{queue: from.placeholder()}
+		x.deadQueues.Set(from, q)
+	}
+	if q.letters += n; q.letters == 0 {
+		x.deadQueues.Delete(from)
+	}
+	q.charge(n)
+	return q.queue
 }
 
 // markDead marks a job as a dead letter and emits the event. The job must be in no queue; it need not be in
@@ -61,7 +74,7 @@ func (s *State) deadLetter(e *dueJob, at Wall) {
 		return
 	}
 	dead := *e
-	dead.occurrence, dead.recur = e.seq, nil
+	dead.occurrence, dead.recur, dead.ref = e.seq, nil, 0
 	s.markDead(&dead)
 	s.due.insertJob(&dead)
 	s.keepOneDeadLetter(&dead)
@@ -124,11 +137,11 @@ const sweepLimit = 1000
 // the remaining budget. Age is in cluster time, so a step of the wall clock drops nothing.
 func (s *State) sweep(p *pool, budget int) int {
 	for ; budget > 0; budget-- {
-		first, ok := p.expiringDead.Min()
-		if !ok || s.t.Sub(first.job.extra.deadSince) < p.deadRetention {
+		first := p.expiringDead.First()
+		if first == 0 || s.t.Sub(s.due.jobs.deadSince(first)) < p.deadRetention {
 			break
 		}
-		s.sweepOne(first.job)
+		s.sweepOne(s.due.jobs.job(first))
 	}
 	return budget
 }
@@ -210,35 +223,35 @@ func (s *State) scanDead(pool string, f DeadFilter, limit int, from DeadCursor) 
 	}
 	v, scanned := deadScan{}, 0
 	limit = min(max(limit, 1), MaxRedrive)
-	collection.Ascend(p.deadLetters, deadKey{seq: from.After + 1}, func(key deadKey) bool {
-		if key.seq > from.Until {
-			return false
+	var letter jobView
+	for next := range p.deadLetters.from(slab.Cursor{}, treeKey{at: place{seq: from.After + 1}}) {
+		if next.at.seq > from.Until {
+			break
 		}
 		if len(v.found) == limit || scanned == deadScanLimit {
 			v.Next = from
-			return false
+			break
 		}
 		scanned++
-		from.After = key.seq
-		if key.job.matches(&f) {
-			v.found = append(v.found, key.job)
+		from.After = next.at.seq
+		if s.due.jobs.view(next.ref, &letter); f.selects(&letter) {
+			v.found = append(v.found, letter.job())
 		}
-		return true
-	})
+	}
 	v.Count = len(v.found)
 	return v
 }
 
-// matches reports whether the filter selects this dead letter.
-func (e *dueJob) matches(f *DeadFilter) bool {
-	fl := e.flow()
-	return (f.Tenant == "" || f.Tenant == fl.tenant.id) && (f.Lane == "" || f.Lane == fl.lane.name) &&
-		e.keyMatches(f.KeyPrefix, f.ExactKey) && (f.Outcome == 0 || f.Outcome == e.lastAttempt().Outcome) &&
-		(f.FailureCode == "" || f.FailureCode == e.lastAttempt().FailureCode)
-}
-
-func (e *dueJob) keyMatches(prefix string, exact bool) bool {
-	return e.key == prefix || (!exact && strings.HasPrefix(e.key, prefix))
+// selects reports whether the job is a dead letter that matches the filter.
+func (f *DeadFilter) selects(v *jobView) bool {
+	if v.state != jobDead || (f.Tenant != "" && f.Tenant != v.tenant.id) || (f.Lane != "" && f.Lane != v.lane().name) || !v.keyMatches(f.KeyPrefix, f.ExactKey) {
+		return false
+	}
+	if f.Outcome == 0 && f.FailureCode == "" {
+		return true
+	}
+	last := v.job().lastAttempt()
+	return (f.Outcome == 0 || f.Outcome == last.Outcome) && (f.FailureCode == "" || f.FailureCode == last.FailureCode)
 }
 
 // lastAttempt returns the last failed attempt of a job that has one, as every dead letter does.

@@ -312,8 +312,8 @@ func TestDeadOccurrencesCountAgainstEntryLimits(t *testing.T) {
 			}
 			fail(10)
 			want(t, "entries", s.State.due.jobs.Len(), 4)
-			latest, _ := s.pool().deadLetters.Max()
-			want(t, "the latest dead letter", latest.job.first, birth.Add(9*time.Second))
+			latest := s.State.due.jobs.job(s.pool().deadLetters.Last())
+			want(t, "the latest dead letter", latest.first, birth.Add(9*time.Second))
 			want(t, "dropped", s.pool().swept, 7)
 			s.do(&PurgeDead{Pool: "p", Limit: 10})
 			s.plan(every("l"), every("m"), every("n"))

@@ -1,10 +1,8 @@
 package admission
 
 import (
-	"slices"
-	"strings"
-
 	"github.com/admitd/admit/admission/internal/collection"
+	"github.com/admitd/admit/admission/internal/slab"
 )
 
 // dueIndex stores the jobs of all pools, in their queues and routes. It notifies the scheduler when a flow's
@@ -12,9 +10,7 @@ import (
 type dueIndex struct {
 	*counters
 	fair *scheduler
-	jobs collection.Tree[jobItem]
-	// lastJob is where Apply last looked in jobs. It usually goes on to write there.
-	lastJob collection.Hint
+	jobs *jobStore
 	// queued holds the queued jobs by queue and position, and delayed those that wait for a retry.
 	queued, delayed jobTree
 	// dueQueues holds the replicated state of the ready queues: those whose first job is due.
@@ -22,6 +18,8 @@ type dueIndex struct {
 	routes    collection.Map[routeKey, *route]
 	// otherQueues holds every queue except the routes' plain queues (see route.plain).
 	otherQueues collection.Map[queueName, *queue]
+	// deadQueues has the queues that dead letters name.
+	deadQueues collection.Map[queueName, *deadQueue]
 	// grouped has the named groups that have queued jobs.
 	grouped      collection.Map[groupKey, *group]
 	pausedGroups collection.Tree[pausedGroup]
@@ -37,9 +35,9 @@ type dueIndex struct {
 }
 
 func newDueIndex(c *counters, fair *scheduler) dueIndex {
+	jobs := new(jobStore)
 	return dueIndex{
-		counters: c, fair: fair, jobs: collection.NewTree(jobLess),
-		queued: collection.NewTree(queueKeyLess), delayed: collection.NewTree(queueKeyLess),
+		counters: c, fair: fair, jobs: jobs, queued: jobs.newTree(byPosition), delayed: jobs.newTree(byRetryTime),
 		dueQueues: collection.NewTree(queueLess), pausedGroups: collection.NewTree(pausedGroupLess),
 		laggingGroups: collection.NewTree(pausedGroupLess), groupTallies: collection.NewTree(groupTallyLess),
 	}
@@ -95,27 +93,12 @@ type dueJob struct {
 	claim      permitKey
 	// extra is nil unless the job needs one of its fields, as for a failed attempt or optional settings (see terms).
 	extra *jobExtra
+	// ref is its record in jobStore, or 0 until it has one. kind is the number of its jobKind.
+	ref  slab.Ref
+	kind uint32
+	// packed means that this is a copy of the record, and not a row.
+	packed bool
 }
-
-// jobItem keys a job in dueIndex.jobs.
-type jobItem struct {
-	tenant     uint64
-	key        string
-	occurrence uint64
-	row        *dueJob
-}
-
-func jobLess(a, b jobItem) bool {
-	if a.tenant != b.tenant {
-		return a.tenant < b.tenant
-	}
-	if order := strings.Compare(a.key, b.key); order != 0 {
-		return order < 0
-	}
-	return a.occurrence < b.occurrence
-}
-
-func (e *dueJob) item() jobItem { return jobItem{e.flow().tenant.num, e.key, e.occurrence, e} }
 
 func (e *dueJob) place() place { return place{e.first, e.seq} }
 func (e *dueJob) flow() *flow  { return e.queue.route.flow }
@@ -129,41 +112,47 @@ func (x *dueIndex) occurrence(t *tenant, key string, occurrence uint64) *dueJob 
 	if !t.registered() {
 		return nil
 	}
-	found, _ := x.jobs.Get(jobItem{tenant: t.num, key: key, occurrence: occurrence})
-	return found.row
+	near := x.jobs.last
+	return x.jobs.job(x.jobs.seek(&near, jobName{t.num, key, occurrence}))
 }
 
-// jobToWrite is occurrence for Apply, which may write the job next. Reads must not call it, because it changes lastJob.
+// jobToWrite is occurrence for Apply, which may write the job next. Reads must not call it, because it moves a cursor.
 func (x *dueIndex) jobToWrite(t *tenant, key string, occurrence uint64) *dueJob {
 	if !t.registered() {
 		return nil
 	}
-	found, _ := x.jobs.GetHint(jobItem{tenant: t.num, key: key, occurrence: occurrence}, &x.lastJob)
-	return found.row
+	return x.jobs.job(x.jobs.seek(&x.jobs.last, jobName{t.num, key, occurrence}))
 }
 
-// writeJob returns the job for writing, copied first if a snapshot may hold it. The sort keys of a queued job
-// must not change.
+// writeJob returns the job as a row for writing, copied first if a snapshot may hold it. The job must be in no jobTree.
 func (x *dueIndex) writeJob(e *dueJob) *dueJob {
-	if e.version == x.version {
-		return e
+	if !e.packed {
+		if e.version == x.version {
+			return e
+		}
+		e = new(*e)
 	}
-	row := *e
-	row.version = x.version
-	x.jobs.Set(row.item())
-	return &row
+	e.version = x.version
+	x.jobs.putRow(e)
+	return e
 }
 
-// insertJob adds a row that is not in the index.
+// insertJob adds a new job. The caller must link a queued one next, which stores it.
 func (x *dueIndex) insertJob(e *dueJob) {
-	x.jobs.SetHint(e.item(), &x.lastJob)
 	f := e.flow()
 	p := f.tenant.pool
+	var first bool
+	if e.kind, first = x.jobs.kinds.Hold(jobKind{f.tenant, e.category}); first {
+		f.tenant.chargeKind(e.category, 1)
+	}
+	if e.state == jobClaimed {
+		x.jobs.putRow(e)
+	}
 	p.jobs++
 	p.mostJobs.move(f.tenant.jobs, f.tenant.jobs+1)
 	f.tenant.jobs++
 	f.lane.jobs++
-	f.tenant.chargeJobs(e.bytes())
+	e.charge(1)
 	if e.dedupe {
 		p.seen.DedupeKeys.Add(f.tenant.id, 1)
 	}
@@ -192,14 +181,13 @@ func (s *State) dropJob(e *dueJob) {
 	e.countKeyed(-1)
 	e.countOccurrence(-1)
 	s.due.tally(e, -1, 0)
-	s.due.jobs.DeleteHint(e.item(), &s.due.lastJob)
 	f := e.flow()
 	p := f.tenant.pool
 	p.jobs--
 	p.mostJobs.move(f.tenant.jobs, f.tenant.jobs-1)
 	f.tenant.jobs--
 	f.lane.jobs--
-	f.tenant.chargeJobs(-e.bytes())
+	e.charge(-1)
 	if e.dedupe {
 		p.seen.DedupeKeys.Add(f.tenant.id, -1)
 	}
@@ -212,6 +200,10 @@ func (s *State) dropJob(e *dueJob) {
 	}
 	if e.state == jobDead {
 		s.due.indexDead(e, false)
+	}
+	s.due.jobs.remove(e)
+	if s.due.jobs.kinds.Release(e.kind) {
+		f.tenant.chargeKind(e.category, -1)
 	}
 	s.noteIdle(f.tenant)
 }
@@ -234,37 +226,25 @@ func (x *dueIndex) occurrences(t *tenant, key string) (all []*dueJob) {
 	if !t.registered() {
 		return nil
 	}
-	collection.Ascend(x.jobs, jobItem{tenant: t.num, key: key}, func(i jobItem) bool {
-		same := i.tenant == t.num && i.key == key
-		if same {
-			all = append(all, i.row)
+	for v := range x.jobs.from(jobName{tenant: t.num, key: key}) {
+		if v.tenant != t || !v.keyIs(key) {
+			break
 		}
-		return same
-	})
+		all = append(all, v.job())
+	}
 	return all
+}
+
+// firstOf returns the first job of a tenant that has any.
+func (x *dueIndex) firstOf(t *tenant) *dueJob {
+	x.jobs.seek(&x.jobs.last, jobName{tenant: t.num})
+	return x.jobs.job(x.jobs.byKey.At(x.jobs.last))
 }
 
 // claimed returns the job that ref claims. The claim must not be cancelled.
 func (x *dueIndex) claimed(ref permitRef) *dueJob {
 	return x.occurrence(ref.permit.flow.tenant, ref.job(), ref.occurrence())
 }
-
-// Attempt is a failed attempt at a job.
-type Attempt struct {
-	// Number counts from 1.
-	Number int32
-	// Outcome is OutcomeFailed, OutcomeDead, OutcomeExpired, OutcomeDeadlineExceeded or OutcomeNeverGrantable.
-	Outcome Outcome
-	EndedAt Wall
-	// WorkerID is the ID that the claim's holder supplied.
-	WorkerID string
-	// FailureCode is the Release's failure code. With OutcomeExpired it is FailureMaxHold, FailureRevoked or
-	// empty.
-	FailureCode string
-}
-
-// keptAttempts is the number of failed attempts kept per job.
-const keptAttempts = 8
 
 // jobExtra holds the fields that most jobs do not need, so that dueJob stays small. It is immutable, so
 // rows can share it.
@@ -303,32 +283,6 @@ func (x jobExtra) orPlain() *jobExtra {
 		return extraOf(x.terms)
 	}
 	return new(x)
-}
-
-// leastAttempts is the number kept when the tenant is short of memory. Retry delays depend on the last two.
-const leastAttempts = 2
-
-// noteFailure records a failed attempt after the earlier ones. The row must be writable.
-func (e *dueJob) noteFailure(earlier []Attempt, a Attempt) {
-	next, f := e.copyExtra(), e.flow()
-	next.attempts = slices.Concat(earlier[max(0, len(earlier)+1-keptAttempts):], []Attempt{a})
-	if !f.tenant.pool.memory.hasRoom(f.tenant.id, f.lane, jobTable, historyBytes(next.attempts)-historyBytes(e.history())) {
-		next.attempts = slices.Clone(next.attempts[max(0, len(next.attempts)-leastAttempts):])
-		for i := range next.attempts {
-			if historyBytes(next.attempts) > retryBytes {
-				next.attempts[i].WorkerID = ""
-			}
-		}
-	}
-	e.setExtra(&next)
-}
-
-// history returns the latest failed attempts. The caller must not modify them.
-func (e *dueJob) history() []Attempt {
-	if e.extra == nil {
-		return nil
-	}
-	return e.extra.attempts
 }
 
 // firstDue returns when the job, or this occurrence of it, first came due.

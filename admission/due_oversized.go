@@ -3,7 +3,6 @@ package admission
 import (
 	"maps"
 
-	"github.com/admitd/admit/admission/internal/collection"
 	"github.com/admitd/admit/admission/internal/limit"
 )
 
@@ -16,9 +15,9 @@ import (
 // job is dead-lettered at once.
 func (e *dueJob) oversizedKey() jobDeadline {
 	if e.recur != nil {
-		return jobDeadline{e.due, e.seq, e}
+		return jobDeadline{e.due, e.seq, e.ref}
 	}
-	return jobDeadline{1, e.seq, e}
+	return jobDeadline{1, e.seq, e.ref}
 }
 
 // oversized reports whether a job is to be dead-lettered for its cost.
@@ -71,12 +70,14 @@ func (x *dueIndex) mayBeOversized(t *tenant) bool {
 }
 
 func (x *dueIndex) scanSizes(t *tenant) {
-	collection.Ascend(x.jobs, jobItem{tenant: t.num}, func(i jobItem) bool {
-		if i.tenant == t.num && i.row.state == jobQueued && i.row.terms().costly() {
-			x.indexSize(i.row, true)
+	for v := range x.jobs.from(jobName{tenant: t.num}) {
+		if v.tenant != t {
+			return
 		}
-		return i.tenant == t.num
-	})
+		if v.queuedWith(flagCostly) {
+			x.indexSize(v.job(), true)
+		}
+	}
 }
 
 // fitsEverywhere reports whether every POOL and TENANT bucket of the tenant could grant this cost when full,
@@ -114,6 +115,6 @@ func (s *State) deadLetterOversized(p *pool) {
 		if !ok || next.at > s.w {
 			return
 		}
-		s.deadLetterQueued(next.job, OutcomeNeverGrantable, s.w)
+		s.deadLetterQueued(s.due.jobs.job(next.ref), OutcomeNeverGrantable, s.w)
 	}
 }

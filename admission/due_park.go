@@ -36,8 +36,7 @@ func (x *dueIndex) parkFirst(c queueCheck) {
 		return
 	}
 	if q.awaitsSweep() {
-		first, _ := x.firstQueued(q)
-		x.readyNow(x.followPolicy(first.job))
+		x.readyNow(x.followPolicy(q.first))
 		return
 	}
 	if x.joinLine(q, c.to) {
@@ -53,8 +52,7 @@ func (x *dueIndex) parkFirst(c queueCheck) {
 			to := q.name()
 			// Rounding down to a power of two keeps the queues few, and a job seldom has to move again.
 			to.size = jobSize{b.Meter(), max(left+1, 1<<(bits.Len64(uint64(b.Charge()))-1))}
-			first, _ := x.firstQueued(q)
-			q = x.move(first.job, to)
+			q = x.move(q.first, to)
 		}
 		x.readyNow(q)
 		x.countMore(q, moveCost)

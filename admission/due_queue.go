@@ -3,7 +3,7 @@ package admission
 import (
 	"cmp"
 
-	"github.com/admitd/admit/admission/internal/collection"
+	"github.com/admitd/admit/admission/internal/slab"
 )
 
 // queue holds the jobs of a route that have the same group, size bound (jobSize) and keys (queueKeys). They are
@@ -19,22 +19,25 @@ type queue struct {
 	size  jobSize
 	keys  queueKeys
 	owner *group    // nil if group is empty
-	num   uint64    // index key, local to this process
 	row   *queueRow // nil unless ready
+	// handle is its number in jobStore.queues, for as long as any of that many records names it. It is local to this process.
+	handle, records uint32
 	// queued counts all its jobs, and retries the delayed ones among them.
 	queued, retries int64
 	// counted is the number of jobs counted as due: those up to row.countedTo.
 	counted int64
 	// timer is its key in lane.dormant or lane.counting, or zero if it is in neither.
 	timer queueDue
-	// head is the position of its first job while it is ready. first is that job, or an earlier copy of its row.
+	// head is the position of its first job while it is ready. first is that job, unpacked.
 	head  place
 	first *dueJob
 	// at is its index in route.ready, flow.pausedQueues or flow.parkedQueues while it is ready. sibling is its
 	// index in a heap of its owner.
 	at, sibling int
 	// front and back are where its jobs last left and joined dueIndex.queued.
-	front, back collection.Hint
+	front, back slab.Cursor
+	// retryFront is where one last left dueIndex.delayed.
+	retryFront slab.Cursor
 }
 
 // queueRow is the replicated state of a ready queue.
@@ -84,23 +87,6 @@ func queueLess(a, b queueItem) bool {
 	) < 0
 }
 
-// jobTree orders queued jobs by queue and position.
-type jobTree = collection.Tree[queueKey]
-
-// queueKey is a job's key in dueIndex.queued or dueIndex.delayed.
-type queueKey struct {
-	queue uint64
-	at    place
-	job   *dueJob
-}
-
-func queueKeyLess(a, b queueKey) bool {
-	if a.queue != b.queue {
-		return a.queue < b.queue
-	}
-	return a.at.compare(b.at) < 0
-}
-
 // queueName identifies a queue.
 type queueName struct {
 	flow  *flow
@@ -112,6 +98,11 @@ type queueName struct {
 
 func (q *queue) name() queueName {
 	return queueName{q.route.flow, q.route.name, q.group, q.size, q.keys}
+}
+
+// placeholder returns a queue that is in no index. It only gives its name to jobs that are not queued.
+func (n queueName) placeholder() *queue {
+	return &queue{route: &route{flow: n.flow, name: n.route}, group: n.group, size: n.size, keys: n.keys}
 }
 
 // plain reports whether n names a route's default queue, for jobs without a group, a size or keys.
@@ -129,10 +120,9 @@ func (x *dueIndex) queueOf(key queueName) *queue {
 	if q != nil {
 		return q
 	}
-	x.locals++
-	q = &queue{route: r, group: key.group, size: key.size, keys: key.keys, num: x.locals}
+	q = &queue{route: r, group: key.group, size: key.size, keys: key.keys}
 	r.queues++
-	key.flow.tenant.chargeJobs(q.bytes())
+	q.charge(1)
 	if q.keyed() {
 		x.newKeyed++
 	}
@@ -158,41 +148,33 @@ func (x *dueIndex) dropQueue(q *queue) {
 		x.leaveGroup(q)
 	}
 	q.route.queues--
-	q.route.flow.tenant.chargeJobs(-q.bytes())
+	q.charge(-1)
 	if q.route.queues == 0 {
 		x.routes.Delete(routeKey{q.route.flow, q.route.name})
-		q.route.flow.tenant.chargeJobs(-routeBytes)
+		q.route.charge(-1)
 	}
 }
 
-// firstIn returns the queue's first job in tree.
-func (q *queue) firstIn(tree jobTree) (queueKey, bool) {
-	return q.firstAfter(tree, place{first: beginning}, q.front)
-}
+// key returns the key of a position in the queue.
+func (q *queue) key(at place) treeKey { return treeKey{q.handle, at} }
 
-// firstAfter returns the queue's first job in tree at or after a position.
-func (q *queue) firstAfter(tree jobTree, at place, near collection.Hint) (found queueKey, ok bool) {
-	collection.AscendNear(tree, queueKey{queue: q.num, at: at}, near, func(s queueKey) bool {
-		found, ok = s, s.queue == q.num
-		return false
-	})
-	return found, ok
-}
+// start is the key before the queue's jobs.
+func (q *queue) start() treeKey { return q.key(place{first: beginning}) }
 
 // firstQueued returns the queue's first job that is not delayed.
-func (x *dueIndex) firstQueued(q *queue) (queueKey, bool) {
+func (x *dueIndex) firstQueued(q *queue) (treeItem, bool) {
 	if q.queued == q.retries {
-		return queueKey{}, false
+		return treeItem{}, false
 	}
-	return q.firstIn(x.queued)
+	return x.queued.firstFrom(q.front, q.start())
 }
 
 // firstRetry returns the queue's first delayed job.
-func (x *dueIndex) firstRetry(q *queue) (queueKey, bool) {
+func (x *dueIndex) firstRetry(q *queue) (treeItem, bool) {
 	if q.retries == 0 {
-		return queueKey{}, false
+		return treeItem{}, false
 	}
-	return q.firstIn(x.delayed)
+	return x.delayed.firstFrom(q.retryFront, q.start())
 }
 
 // enqueue adds a job to its queue. A job whose due time is later than its position's (a retry) goes into
@@ -212,19 +194,23 @@ func (x *dueIndex) enqueue(e *dueJob) {
 	x.refresh(e.queue)
 }
 
-// link inserts a job into dueIndex.queued or dueIndex.delayed.
+// link packs a job, and inserts it into dueIndex.queued or dueIndex.delayed.
 func (x *dueIndex) link(e *dueJob) {
 	q := e.queue
+	x.jobs.pack(e)
+	if q.row != nil && q.head == e.place() { // it was unlinked to be written
+		q.first = e
+	}
 	q.queued++
 	q.countInGroup(1)
 	x.indexTerms(e, true)
-	q.route.flow.lane.retrying.add(e)
+	q.route.flow.lane.retrying.set(e, true)
 	if e.delayed {
 		q.retries++
-		x.delayed.Set(queueKey{q.num, place{e.due, e.seq}, e})
+		x.delayed.set(e, true)
 		return
 	}
-	x.queued.SetHint(queueKey{q.num, e.place(), e}, &q.back)
+	x.queued.setNear(&q.back, e, true)
 	if q.row != nil && e.place().compare(q.row.countedTo) <= 0 {
 		x.countDue(q, 1)
 	}
@@ -246,13 +232,13 @@ func (x *dueIndex) unlink(e *dueJob) {
 	q.queued--
 	q.countInGroup(-1)
 	x.indexTerms(e, false)
-	q.route.flow.lane.retrying.remove(e)
+	q.route.flow.lane.retrying.set(e, false)
 	if e.delayed {
 		q.retries--
-		x.delayed.Delete(queueKey{queue: q.num, at: place{e.due, e.seq}})
+		x.delayed.setNear(&q.retryFront, e, false)
 		return
 	}
-	x.queued.DeleteHint(queueKey{queue: q.num, at: e.place()}, &q.front)
+	x.queued.setNear(&q.front, e, false)
 	if q.row != nil && e.place().compare(q.row.countedTo) <= 0 {
 		x.countDue(q, -1)
 	}

@@ -42,7 +42,7 @@ func (x *dueIndex) place(q *queue) {
 	x.placeBy(q, first, ok)
 }
 
-func (x *dueIndex) placeBy(q *queue, first queueKey, ok bool) {
+func (x *dueIndex) placeBy(q *queue, first treeItem, ok bool) {
 	if q.row == nil {
 		x.setTimer(q, x.headDue(q, first, ok))
 		return
@@ -52,7 +52,7 @@ func (x *dueIndex) placeBy(q *queue, first queueKey, ok bool) {
 }
 
 // headDue returns when the dormant queue's first job comes due.
-func (x *dueIndex) headDue(q *queue, first queueKey, anyQueued bool) queueDue {
+func (x *dueIndex) headDue(q *queue, first treeItem, anyQueued bool) queueDue {
 	if d, ok := x.firstRetry(q); ok && (!anyQueued || d.at.compare(first.at) < 0) {
 		return queueDue{d.at, q}
 	}
@@ -65,11 +65,11 @@ func (x *dueIndex) headDue(q *queue, first queueKey, anyQueued bool) queueDue {
 // nextUncounted returns when the ready queue's next uncounted job comes due.
 func (x *dueIndex) nextUncounted(q *queue) queueDue {
 	if q.counted == q.queued-q.retries {
-		return x.headDue(q, queueKey{}, false)
+		return x.headDue(q, treeItem{}, false)
 	}
 	after := q.row.countedTo
 	after.seq++
-	first, ok := q.firstAfter(x.queued, after, q.back)
+	first, ok := x.queued.firstFrom(q.back, q.key(after))
 	return x.headDue(q, first, ok)
 }
 
@@ -179,11 +179,11 @@ func (x *dueIndex) ready(q *queue) {
 	first, ok := x.firstQueued(q)
 	if !ok || first.at.first > x.w {
 		retry, _ := x.firstRetry(q)
-		x.rejoin(retry.job)
+		x.rejoin(x.jobs.job(retry.ref))
 		first, _ = x.firstQueued(q)
 	}
 	q.row = &queueRow{version: x.version, queue: q, paused: q.inPausedGroup(), countedTo: place{first: beginning}, since: x.stamp()}
-	q.head, q.first = first.at, first.job
+	q.head, q.first = first.at, x.jobs.job(first.ref)
 	if q.keyed() {
 		x.seq++
 		q.row.arrival = x.seq
@@ -210,7 +210,7 @@ func (x *dueIndex) countMore(q *queue, budget int) int {
 		if !ok || back.at.first > x.w {
 			break
 		}
-		x.rejoin(back.job)
+		x.rejoin(x.jobs.job(back.ref))
 	}
 	budget -= moveCost + x.countUp(q, budget)
 	x.refresh(q)
@@ -220,14 +220,13 @@ func (x *dueIndex) countMore(q *queue, budget int) int {
 // countUp counts more jobs of a ready queue as due, no more than most, and returns how many.
 func (x *dueIndex) countUp(q *queue, most int) int {
 	counted, at := 0, q.row.countedTo
-	collection.AscendNear(x.queued, queueKey{queue: q.num, at: place{at.first, at.seq + 1}}, q.back, func(next queueKey) bool {
-		if counted >= most || next.queue != q.num || next.at.first > x.w {
-			return false
+	for next := range x.queued.from(q.back, q.key(place{at.first, at.seq + 1})) {
+		if counted >= most || next.at.first > x.w {
+			break
 		}
 		counted++
 		at = next.at
-		return true
-	})
+	}
 	if counted > 0 {
 		x.writeQueue(q).countedTo = at
 		x.countDue(q, int64(counted))

@@ -2,8 +2,6 @@ package admission
 
 import (
 	"time"
-
-	"github.com/admitd/admit/admission/internal/collection"
 )
 
 // This file repairs due times that were computed while the wall clock was ahead. If a job's time is further
@@ -19,23 +17,23 @@ func (x *dueIndex) repairDueTimes(c *ClockRow) {
 		return
 	}
 	var repaired []dueJob
-	budget, from := sweepBudget, jobItem{tenant: c.Sweep.Tenant, key: c.Sweep.Key, occurrence: c.Sweep.Occurrence}
+	budget, from := sweepBudget, jobName{tenant: c.Sweep.Tenant, key: c.Sweep.Key, occurrence: c.Sweep.Occurrence}
 	c.Sweep = SweepRow{}
-	collection.Ascend(x.jobs, from, func(i jobItem) bool {
-		budget--
-		if budget < 0 {
-			c.Sweep = SweepRow{true, i.tenant, i.key, i.occurrence}
-			return false
+	var room dueJob
+	for v := range x.jobs.from(from) {
+		was := v.jobIn(&room)
+		if budget--; budget < 0 {
+			c.Sweep = SweepRow{true, v.tenant.num, was.key, was.occurrence}
+			break
 		}
 		r := timeRepair{now: x.w, origin: x.w, back: c.Back}
-		if i.row.seq <= c.Seq {
+		if was.seq <= c.Seq {
 			r.origin = c.Since
 		}
-		if e := r.job(*i.row); e != *i.row || x.countedAhead(i.row) {
+		if e := r.job(*was); e != *was || x.countedAhead(was) {
 			repaired, budget = append(repaired, e), budget-sweepMoveCost
 		}
-		return true
-	})
+	}
 	for i := range repaired {
 		x.retime(&repaired[i])
 	}

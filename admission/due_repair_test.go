@@ -29,8 +29,8 @@ func scheduledAhead(t *testing.T, specs ...JobSpec) (*State, func(*State)) {
 
 func dueTimes(s *State) map[Wall]int {
 	counts := map[Wall]int{}
-	for _, i := range s.due.jobs.Items() {
-		counts[i.row.due]++
+	for _, e := range s.due.jobs.list() {
+		counts[e.due]++
 	}
 	return counts
 }

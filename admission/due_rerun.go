@@ -77,11 +77,15 @@ func (s *State) startRerun(old *dueJob, r *rerun, done bool, failed *Attempt) {
 		s.removeJob(old)
 		e = s.queueRerun(old, r, first, 0)
 	}
-	if !done { // the rerun is also its retry
-		e.throttledEarlier = old.totalThrottles()
+	if throttles := old.totalThrottles(); !done && throttles > 0 { // the rerun is also its retry
+		s.due.unlink(e)
+		e = s.due.writeJob(e)
+		e.throttledEarlier = throttles
+		s.due.link(e)
 	}
 	if due > first {
 		s.due.dequeue(e)
+		e = s.due.writeJob(e)
 		s.due.queueAgain(e, due)
 	}
 	if failed != nil && s.featureLevel.has(rerunByDefault) {
@@ -107,6 +111,7 @@ func (s *State) queueRerun(old *dueJob, r *rerun, due Wall, seq uint64) *dueJob 
 // row. Without that, a handler that schedules its own key and then fails would run in a hot loop.
 func (x *dueIndex) inheritFailures(e *dueJob, earlier []Attempt, last Attempt) {
 	x.dequeue(e)
+	e = x.writeJob(e)
 	e.noteFailure(earlier, last)
 	if n := int32(len(earlier)); n > 0 {
 		e.due = max(e.due, last.EndedAt.Add(e.beforeDeadline(last.EndedAt, e.backoff(n))))

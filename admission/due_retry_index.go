@@ -1,51 +1,31 @@
 package admission
 
-import (
-	"time"
-
-	"github.com/admitd/admit/admission/internal/collection"
-)
+import "time"
 
 // retryIndex has a lane's jobs that wait for a retry, ordered by when they were first due. Health reports it, because
 // a lane's depth leaves out a job during its backoff: a lane whose every call fails would look idle.
 //
 // Failed and throttled jobs are kept apart, so that a sample finds a few failures among a million 429s.
-//
-// A job must not change between add and remove. That holds for as long as it is linked into a queue.
 type retryIndex struct {
-	failed, throttled collection.Tree[retryItem]
+	failed, throttled jobTree
 }
 
-type retryItem struct {
-	place
-	// failure is the job's last attempt. It is nil in retryIndex.throttled.
-	failure *Attempt
+func newRetryIndex(jobs *jobStore) retryIndex {
+	return retryIndex{jobs.newTree(byWait), jobs.newTree(byWait)}
 }
 
-func newRetryIndex() retryIndex {
-	less := func(a, b retryItem) bool { return a.compare(b.place) < 0 }
-	return retryIndex{collection.NewTree(less), collection.NewTree(less)}
-}
-
-// slot returns the tree and the item for a job that has been tried.
-func (r retryIndex) slot(e *dueJob) (collection.Tree[retryItem], retryItem) {
+// treeFor returns the tree for a job that has been tried.
+func (r *retryIndex) treeFor(e *dueJob) *jobTree {
 	if e.throttled == 0 && e.hasFailed() {
-		return r.failed, retryItem{e.retryPlace(), e.lastAttempt()}
+		return &r.failed
 	}
-	return r.throttled, retryItem{place: e.retryPlace()}
+	return &r.throttled
 }
 
-func (r retryIndex) add(e *dueJob) {
+// set adds a queued job if it has been tried, or removes it.
+func (r *retryIndex) set(e *dueJob, add bool) {
 	if e.tried() {
-		tree, item := r.slot(e)
-		tree.Set(item)
-	}
-}
-
-func (r retryIndex) remove(e *dueJob) {
-	if e.tried() {
-		tree, item := r.slot(e)
-		tree.Delete(item)
+		r.treeFor(e).set(e, add)
 	}
 }
 
@@ -58,10 +38,10 @@ func (e *dueJob) retryPlace() place {
 }
 
 // status returns the number of jobs, and how long ago the oldest was first due.
-func (r retryIndex) status(now Wall) (jobs int64, age time.Duration) {
-	for _, tree := range []collection.Tree[retryItem]{r.failed, r.throttled} {
-		if oldest, ok := tree.Min(); ok {
-			jobs, age = jobs+int64(tree.Len()), max(age, now.Sub(oldest.first))
+func (r *retryIndex) status(now Wall) (jobs int64, age time.Duration) {
+	for _, tree := range []*jobTree{&r.failed, &r.throttled} {
+		if oldest, ok := tree.first(); ok {
+			jobs, age = jobs+int64(tree.Len()), max(age, now.Sub(oldest.at.first))
 		}
 	}
 	return jobs, age
@@ -94,12 +74,10 @@ func (s *State) Failures(pool string) (lanes []LaneFailures) {
 }
 
 // commonestCode samples the failed jobs evenly, from the oldest to the newest.
-func (r retryIndex) commonestCode() (commonest string) {
-	jobs, counts := r.failed.Len(), map[string]int{}
-	size := min(jobs, failureSample)
-	for i := range size {
-		item, _ := r.failed.GetAt(i * jobs / size)
-		if code := item.failure.failureCode(); code != "" {
+func (r *retryIndex) commonestCode() (commonest string) {
+	counts := map[string]int{}
+	for ref := range r.failed.Sample(failureSample) {
+		if code := r.failed.store.job(ref).lastAttempt().failureCode(); code != "" {
 			counts[code]++
 			if counts[code] > counts[commonest] {
 				commonest = code
@@ -112,9 +90,9 @@ func (r retryIndex) commonestCode() (commonest string) {
 // hasFailed reports whether a queued job has used an attempt. Its history alone can be from before a redrive.
 func (e *dueJob) hasFailed() bool { return e.attempts > 0 && len(e.history()) > 0 }
 
-// retriesWith reports whether the job waits for a retry, and its last failure had that code.
-func (e *dueJob) retriesWith(code string) bool {
-	return e.state == jobQueued && e.tried() && e.hasFailed() && e.lastAttempt().failureCode() == code
+// failedWith reports whether a queued job's last failure had that code.
+func (e *dueJob) failedWith(code string) bool {
+	return e.hasFailed() && e.lastAttempt().failureCode() == code
 }
 
 // tried reports whether a queued job has failed or been throttled. Without the countThrottles rule, e.throttled is

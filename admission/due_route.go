@@ -57,7 +57,7 @@ func (x *dueIndex) routeOf(f *flow, name string) *route {
 	if r == nil {
 		r = &route{flow: f, name: name}
 		x.routes.Set(key, r)
-		f.tenant.chargeJobs(routeBytes)
+		r.charge(1)
 	}
 	return r
 }
@@ -135,12 +135,11 @@ func (x *dueIndex) rotate(r *route) {
 }
 
 // movedHead updates the heaps and totals after a ready queue's first job may have changed.
-func (x *dueIndex) movedHead(q *queue, to queueKey) {
-	q.first = to.job
+func (x *dueIndex) movedHead(q *queue, to treeItem) {
 	if q.head == to.at {
 		return
 	}
-	q.head = to.at
+	q.head, q.first = to.at, x.jobs.job(to.ref)
 	if q.owner != nil {
 		q.owner.ready(q.row.paused).Fix(q.sibling)
 	}

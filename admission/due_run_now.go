@@ -38,11 +38,11 @@ func (s *State) runNow(op *RunNow) *RunNowResult {
 		return s.runKeyNow(p, op.Tenant, op.Key)
 	}
 	var found, running []*dueJob
-	next := s.scanMatching(p, op.filter(), func(e *dueJob) bool {
-		if e.waitsAt(s.w) {
-			found = append(found, e)
-		} else if s.due.canHurry(e) {
-			running = append(running, e)
+	next := s.scanMatching(p, op.filter(), func(v *jobView) bool {
+		if v.waitsAt(s.w) {
+			found = append(found, v.job())
+		} else if v.row != nil && s.due.canHurry(v.row) {
+			running = append(running, v.row)
 		}
 		return len(found)+len(running) < MaxCancel
 	})
@@ -80,13 +80,13 @@ func (s *State) CheckRunNow(w Wall, op *RunNow) (res RunNowResult, examples []Li
 	if p == nil {
 		return RunNowResult{Err: s.moves.notServed(op.Pool)}, nil
 	}
-	next := s.scanMatching(p, op.filter(), func(e *dueJob) bool {
-		if !e.waitsAt(w) {
+	next := s.scanMatching(p, op.filter(), func(v *jobView) bool {
+		if !v.waitsAt(w) {
 			return true
 		}
 		res.Advanced++
 		if len(examples) < cancelExamples {
-			examples = append(examples, s.listed(e))
+			examples = append(examples, s.listed(v.job()))
 		}
 		return true
 	})

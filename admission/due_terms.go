@@ -6,6 +6,7 @@ import (
 
 	"github.com/admitd/admit/admission/internal/finished"
 	"github.com/admitd/admit/admission/internal/limit"
+	"github.com/admitd/admit/admission/internal/slab"
 )
 
 // terms are a job's costs, deadline, keys and max_hold, as scheduled. Most jobs have none. If deadlineIn is set,
@@ -133,11 +134,11 @@ func (x *dueIndex) extendDeadline(e *dueJob, to Wall) bool {
 	return true
 }
 
-// jobDeadline is a queued job's key in pool.jobDeadlines or pool.oversized.
+// jobDeadline is a queued job's key in pool.oversized.
 type jobDeadline struct {
 	at  Wall
 	seq uint64
-	job *dueJob
+	ref slab.Ref
 }
 
 func jobDeadlineLess(a, b jobDeadline) bool {
@@ -147,18 +148,11 @@ func jobDeadlineLess(a, b jobDeadline) bool {
 // indexTerms adds a queued job to the indexes that can dead-letter it (pool.jobDeadlines and
 // pool.oversized), or removes it.
 func (x *dueIndex) indexTerms(e *dueJob, add bool) {
-	e.indexDeadline(add)
+	if e.deadline() != 0 {
+		e.flow().lane.pool.jobDeadlines.set(e, add)
+	}
 	if e.terms().costly() {
 		x.indexSize(e, add)
-	}
-}
-
-// indexDeadline adds a queued job's deadline, if any, to pool.jobDeadlines, or removes it.
-func (e *dueJob) indexDeadline(add bool) {
-	if at := e.deadline(); at != 0 && add {
-		e.flow().lane.pool.jobDeadlines.Set(jobDeadline{at, e.seq, e})
-	} else if at != 0 {
-		e.flow().lane.pool.jobDeadlines.Delete(jobDeadline{at: at, seq: e.seq})
 	}
 }
 
@@ -169,11 +163,11 @@ const overdueLimit = 1000
 // deadLetterOverdue dead-letters the queued jobs whose deadline has passed, earliest deadline first.
 func (s *State) deadLetterOverdue(p *pool) {
 	for range overdueLimit {
-		next, ok := p.jobDeadlines.Min()
-		if !ok || next.at > s.w {
+		next, ok := p.jobDeadlines.first()
+		if !ok || next.at.first > s.w {
 			return
 		}
-		s.missDeadline(next.job)
+		s.missDeadline(s.due.jobs.job(next.ref))
 	}
 }
 

@@ -5,7 +5,6 @@ import (
 	"time"
 
 	"github.com/admitd/admit/admission/internal/adaptive"
-	"github.com/admitd/admit/admission/internal/collection"
 	"github.com/admitd/admit/admission/internal/limit"
 )
 
@@ -113,7 +112,7 @@ const untriedLook = 64
 
 // aheadOfUntried reports whether a claimed job is a retry, and its queue has a due job that has not failed yet
 // among its first untriedLook. It is false for a route's plain queue.
-func (x *dueIndex) aheadOfUntried(e *dueJob) (found bool) {
+func (x *dueIndex) aheadOfUntried(e *dueJob) bool {
 	if e.attempts <= 1 {
 		return false
 	}
@@ -123,12 +122,15 @@ func (x *dueIndex) aheadOfUntried(e *dueJob) (found bool) {
 	if q == nil {
 		return false
 	}
-	collection.Ascend(x.queued, queueKey{queue: q.num, at: place{first: beginning}}, func(next queueKey) bool {
-		due := next.queue == q.num && next.at.first <= x.w
-		found, left = due && next.job.attempts == 0, left-1
-		return due && !found && left > 0
-	})
-	return found
+	for next := range x.queued.from(q.front, q.start()) {
+		if left--; left < 0 || next.at.first > x.w {
+			break
+		}
+		if x.jobs.job(next.ref).attempts == 0 {
+			return true
+		}
+	}
+	return false
 }
 
 func (e *dueJob) sentBack() bool { return e.extra != nil && e.extra.sentBack }

@@ -45,7 +45,7 @@ func (w keyedWork) indexInLine(n int) {
 		putIn(&t.in.kept, of, t.in.kept[of]+int64(n)*tokens)
 	}
 	if w.queue != nil {
-		f.tenant.chargeJobs(int64(n) * valueLineBytes)
+		f.tenant.chargeJobs(int64(n)*valueLineBytes, int64(n)*valueLineBytes)
 	} else {
 		f.tenant.chargeWaiters(int64(n) * valueLineBytes)
 	}

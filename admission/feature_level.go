@@ -164,6 +164,7 @@ var ruleLevels = [ruleCount]FeatureLevel{
 	paceWhenReserved:      Level10,
 	idleAfterBoundary:     Level10,
 
+	packJobs:    Level11,
 	shareCounts: Level11,
 	splitBudget: Level11,
 	packUsage:   Level11,

@@ -321,6 +321,8 @@ const (
 
 	// Level 11.
 
+	// packJobs: a job is charged by the size of its record, and the limits on jobs default to more than the budget holds.
+	packJobs
 	// shareCounts: a full table of a pool refuses no tenant that holds less than an equal share of its limit.
 	shareCounts
 	// splitBudget: the backlog and everything else have separate parts of the memory budget, and a tenant's claims wait

@@ -32,6 +32,9 @@ func migrations() []func(*State) {
 			s.seatRunningJobs()
 		},
 		Level11: func(s *State) {
+			for _, p := range s.pools.list {
+				s.configureLimits(p)
+			}
 			s.memory.inherit()
 			s.memory.settle()
 		},

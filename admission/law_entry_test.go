@@ -370,8 +370,7 @@ func (l *lives) compare(h *history) {
 		want(h, "skipped by "+p.name, p.skipped, l.skipped[p])
 		want(h, "swept by "+p.name, p.swept, l.swept[p])
 	}
-	collection.Scan(h.due.jobs, func(i jobItem) bool {
-		e := i.row
+	for _, e := range h.due.jobs.list() {
 		t := e.flow().tenant
 		where := "entry " + t.pool.name + "/" + t.id + "/" + e.key
 		x := l.entries[lifeKey{t.pool.name, t.id, e.key, e.occurrence}]
@@ -393,8 +392,7 @@ func (l *lives) compare(h *history) {
 		if e.state == jobClaimed {
 			want(h, where+" claim", e.claim, x.claim.key())
 		}
-		return true
-	})
+	}
 	want(h, "entries", h.due.jobs.Len(), len(l.entries))
 }
 

@@ -31,7 +31,7 @@ func (all streams) see(h *history, e Entry, _ []Result) {
 		first, next := p.events.Range()
 		was := all[p]
 		now := &watcher{next: next, underWay: underWay(h.State, p), graves: map[uint64]bool{}, swept: p.swept}
-		for _, key := range p.deadLetters.Items() {
+		for _, key := range p.deadLetters.list() {
 			now.graves[key.seq] = true
 		}
 		all[p] = now
@@ -105,9 +105,9 @@ func (w *watcher) follow(h *history, e Entry, p *pool, now *watcher) {
 	if !maps.Equal(w.underWay, now.underWay) {
 		h.Errorf("events say that %v are under way, but %v are", w.underWay, now.underWay)
 	}
-	for _, key := range p.deadLetters.Items() {
+	for _, key := range p.deadLetters.list() {
 		if !w.graves[key.seq] {
-			unmatched[EventSpec{Type: EventEntryDead, Tenant: key.job.flow().tenant.id, Key: key.job.key}]--
+			unmatched[EventSpec{Type: EventEntryDead, Tenant: key.flow().tenant.id, Key: key.key}]--
 		}
 	}
 	// These can remove a dead letter in the log entry that made it.

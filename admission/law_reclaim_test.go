@@ -70,11 +70,11 @@ func (r *recount) leftEntitled(e Entry, results []Result) (left []leftOver) {
 // onlyBehindRuns reports whether every due entry of the tenant and lane, outside paused groups, waits for another run
 // of its key.
 func (r *recount) onlyBehindRuns(key [2]string) bool {
-	return !slices.ContainsFunc(r.h.due.jobs.Items(), func(i jobItem) bool {
-		e, f := i.row, i.row.flow()
+	return !slices.ContainsFunc(r.h.due.jobs.list(), func(e *dueJob) bool {
+		f := e.flow()
 		_, paused := r.h.due.pausedGroups.Get(pausedGroup{f.tenant, e.queue.group})
 		return f.tenant.pool == r.pool && key == [2]string{f.tenant.id, f.lane.name} && e.state == jobQueued &&
-			max(e.first, e.due) <= r.h.w && !paused && !r.h.due.keyRuns(f.tenant, i.key)
+			max(e.first, e.due) <= r.h.w && !paused && !r.h.due.keyRuns(f.tenant, e.key)
 	})
 }
 

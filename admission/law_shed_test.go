@@ -5,7 +5,6 @@ import (
 	"math/big"
 	"slices"
 
-	"github.com/admitd/admit/admission/internal/collection"
 	"github.com/admitd/admit/admission/internal/limit"
 	"github.com/admitd/admit/admission/internal/policy"
 )
@@ -259,8 +258,8 @@ func (h *history) recount(pool string) *recount {
 
 // plain reports whether due entries are the only demand, no lane yields, and no job waits for a run of its key.
 func (r *recount) plain() bool {
-	for _, i := range r.h.due.jobs.Items() {
-		if t := i.row.flow().tenant; t.pool == r.pool && i.row.state == jobQueued && r.h.due.keyRuns(t, i.key) {
+	for _, e := range r.h.due.jobs.list() {
+		if t := e.flow().tenant; t.pool == r.pool && e.state == jobQueued && r.h.due.keyRuns(t, e.key) {
 			return false
 		}
 	}
@@ -272,8 +271,8 @@ func (r *recount) plain() bool {
 func (r *recount) due() (n, paused map[[2]string]int64) {
 	n, paused = map[[2]string]int64{}, map[[2]string]int64{}
 	oldest := map[[2]string]Wall{}
-	collection.Scan(r.h.due.jobs, func(i jobItem) bool {
-		e, f := i.row, i.row.flow()
+	for _, e := range r.h.due.jobs.list() {
+		f := e.flow()
 		if f.tenant.pool == r.pool && e.state == jobQueued && max(e.first, e.due) <= r.h.w {
 			key := [2]string{f.tenant.id, f.lane.name}
 			if _, held := r.h.due.pausedGroups.Get(pausedGroup{f.tenant, e.queue.group}); held {
@@ -282,8 +281,7 @@ func (r *recount) due() (n, paused map[[2]string]int64) {
 				oldest[key] = e.first
 			}
 		}
-		return true
-	})
+	}
 	for key, due := range n {
 		if rules := policy.Lanes(r.policy)[rankOf(r.policy, key[1])].Batch; due < rules.Size && oldest[key].Add(rules.Linger) > r.h.w {
 			if paused[key] > 0 { // reported with the paused entries

@@ -20,15 +20,9 @@ const (
 	overrideRowBytes     = 512
 	overrideSettingBytes = 512
 
-	jobRowBytes = 320
-	// retryBytes is charged from the start, for the history that a job keeps even when memory is short.
-	retryBytes   = 304
-	extraBytes   = 160
-	attemptBytes = 48
-	termsBytes   = 128
-	rerunBytes   = 320
-	recurBytes   = 48
-	// A job that is not queued keeps its last queue and route in memory.
+	extraBytes = 160
+	rerunBytes = 320
+	// A claimed job keeps its last queue and route in memory.
 	lastQueueBytes = 352
 	queueBytes     = 800
 	routeBytes     = 224
@@ -69,63 +63,6 @@ func (r *overrideRow) bytes() int64 {
 		bytes += overrideSettingBytes + 2*textBytes(name)
 	}
 	return bytes
-}
-
-// chargeJobs adds bytes to the tenant's jobs, queues and routes.
-func (t *tenant) chargeJobs(bytes int64) {
-	t.holdings.jobs += bytes
-	t.pool.holdings.jobs += bytes
-}
-
-// bytes returns the size of a new job, which may need a new queue too.
-func (spec *JobSpec) bytes() int64 {
-	return jobBytes(spec.Key, spec.Category, spec.Route, spec.Group, spec.terms(), spec.recurs()) + retryBytes
-}
-
-func jobBytes(key, category, route, group string, t terms, recurs bool) int64 {
-	bytes := jobRowBytes + textBytes(key, category, route, group)
-	if t != (terms{}) {
-		bytes += termsBytes + textBytes(t.lock, string(t.keys), string(t.costs))
-	}
-	if t.ordered {
-		bytes += orderBytes
-	}
-	if recurs {
-		bytes += recurBytes
-	}
-	return bytes
-}
-
-func (e *dueJob) bytes() int64 {
-	bytes := jobBytes(e.key, e.category, e.queue.route.name, e.queue.group, e.terms(), e.recur != nil) + historyBytes(e.history())
-	if r := e.pendingRerun(); r != nil {
-		bytes += rerunBytes + r.spec.bytes()
-	}
-	return bytes
-}
-
-func (q *queue) bytes() int64 {
-	bytes := queueBytes + textBytes(string(q.keys.keys))
-	if q.group != "" && q.keys != (queueKeys{}) {
-		bytes += groupBytes
-	}
-	return bytes
-}
-
-func historyBytes(attempts []Attempt) int64 {
-	bytes := int64(extraBytes)
-	for _, a := range attempts {
-		bytes += attemptBytes + textBytes(a.WorkerID, a.FailureCode)
-	}
-	return max(bytes, retryBytes)
-}
-
-// setExtra replaces the extra fields of a job that is in the index, if that may change its size. The row must be
-// writable.
-func (e *dueJob) setExtra(next *jobExtra) {
-	was := e.bytes()
-	e.extra = next
-	e.flow().tenant.chargeJobs(e.bytes() - was)
 }
 
 func (p *permitRow) table() memoryTable {

@@ -50,8 +50,8 @@ func (k memoryTable) String() string {
 
 // holdings is what a tenant, or all tenants, have in the pool's tables that hang off a tenant.
 type holdings struct {
-	jobs, waiters   int64
-	claims, permits occupancy.Size
+	jobs, legacyJobs, waiters int64
+	claims, permits           occupancy.Size
 }
 
 // holder selects one tenant's rows of a pool, or all its rows.
@@ -85,7 +85,10 @@ func (h *holder) bytes(k memoryTable) int64 {
 	case pausedGroupTable:
 		return p.pausedGroups.Size(h.Owner).With(pausedGroupBytes)
 	case jobTable:
-		return h.jobs + h.jobKeyBytes(p.featureLevel.has(splitBudget))
+		if !p.featureLevel.has(packJobs) {
+			return h.legacyJobs
+		}
+		return h.jobs + h.jobKeyBytes(true)
 	case claimTable:
 		return h.claims.With(p.buckets.GrantBytes())
 	case livePermitTable:

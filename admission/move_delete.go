@@ -57,7 +57,7 @@ func (s *State) deleteTenants(p *pool) bool {
 			}
 		}
 		for ; t.jobs > 0 && budget > 0; budget-- {
-			s.withdraw(firstFrom(s.due.jobs, jobItem{tenant: t.num}).row)
+			s.withdraw(s.due.firstOf(t))
 		}
 	}
 	return len(next) > 0

@@ -103,7 +103,7 @@ func (s *State) configure(previous *Policy) {
 		untouched := p != nil && s.featureLevel.has(editOnlyChanges) && s.staysAsItIs(p, previous)
 		if p == nil {
 			s.pools.nums++
-			p = newPool(name, s.pools.nums, s.featureLevel)
+			p = newPool(name, s.pools.nums, s.featureLevel, s.due.jobs)
 		}
 		delete(old, name)
 		s.addPool(p)

@@ -10,6 +10,7 @@ import (
 
 	"github.com/admitd/admit/admission/internal/collection"
 	"github.com/admitd/admit/admission/internal/policy"
+	"github.com/admitd/admit/admission/internal/slab"
 )
 
 // From Level9 on, this file keeps a policy from deleting stored data unless it is forced, because a rollback cannot
@@ -117,13 +118,12 @@ func (p *pool) deadDeletedBy(retention time.Duration, now Instant) (n int) {
 	if retention >= p.deadRetention {
 		return 0
 	}
-	collection.Scan(p.expiringDead, func(k deadKey) bool {
-		old := now.Sub(k.job.extra.deadSince) >= retention
-		if old {
-			n++
+	for ref := range p.expiringDead.From(slab.Cursor{}) {
+		if n == maxCountedByAge || now.Sub(p.expiringDead.store.deadSince(ref)) < retention {
+			break
 		}
-		return old && n < maxCountedByAge
-	})
+		n++
+	}
 	return n
 }
 

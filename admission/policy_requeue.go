@@ -1,7 +1,5 @@
 package admission
 
-import "github.com/admitd/admit/admission/internal/collection"
-
 // This file moves queued work to the queues that the current policy gives it. For example, a bucket that is added for
 // one category during a backlog must not block the other categories, which shared its queue until then.
 //
@@ -124,31 +122,35 @@ func (s *State) sweepQueues(p *pool) {
 func (x *dueIndex) sweepFrom(at *SweepRow, p *pool, only *tenant, budget int) int {
 	var misplaced, late []*dueJob
 	signalled := map[*queue]bool{}
-	from := jobItem{tenant: at.Tenant, key: at.Key, occurrence: at.Occurrence}
+	from := jobName{tenant: at.Tenant, key: at.Key, occurrence: at.Occurrence}
 	*at = SweepRow{}
-	collection.Ascend(x.jobs, from, func(i jobItem) bool {
+	var room dueJob
+	for v := range x.jobs.from(from) {
 		budget--
-		if only == nil && budget >= 0 && x.featureLevel.has(editInSteps) && i.row.state == jobQueued && i.row.terms().costly() && i.row.flow().tenant.pool == p {
-			x.indexSize(i.row, true)
+		if only != nil && v.tenant != only {
+			break
 		}
-		switch {
-		case only != nil && i.tenant != only.num:
-			return false
-		case i.row.flow().tenant.pool != p:
-			*at = SweepRow{Running: true, Tenant: i.tenant + 1}
+		if only == nil && budget >= 0 && x.featureLevel.has(editInSteps) && v.queuedWith(flagCostly) && v.tenant.pool == p {
+			x.indexSize(v.job(), true)
+		}
+		switch e := v.jobIn(&room); {
+		case v.tenant.pool != p:
+			*at = SweepRow{Running: true, Tenant: v.tenant.num + 1}
 		case budget < 0:
-			*at = SweepRow{true, i.tenant, i.key, i.occurrence}
-		case x.outwaitsCadence(i.row): // queueing it again also moves it
-			late, budget = append(late, i.row), budget-sweepMoveCost
-		case i.row.state == jobQueued && (i.row.track() != i.row.flow().track || i.row.staleKeys()):
-			misplaced, budget = append(misplaced, i.row), budget-sweepMoveCost
-		case x.featureLevel.has(keyCapacities) && i.row.waitsForKey() && !signalled[i.row.queue]:
-			i.row.flow().tenant.signalKeys(i.row.queue.keys.keys)
-			signalled[i.row.queue] = true
+			*at = SweepRow{true, v.tenant.num, e.key, e.occurrence}
+		case x.outwaitsCadence(e): // queueing it again also moves it
+			late, budget = append(late, v.job()), budget-sweepMoveCost
+		case e.state == jobQueued && (e.track() != e.flow().track || e.staleKeys()):
+			misplaced, budget = append(misplaced, v.job()), budget-sweepMoveCost
+		case x.featureLevel.has(keyCapacities) && e.waitsForKey() && !signalled[e.queue]:
+			v.tenant.signalKeys(e.queue.keys.keys)
+			signalled[e.queue] = true
 			budget -= sweepMoveCost
 		}
-		return !at.Running
-	})
+		if at.Running {
+			break
+		}
+	}
 	for _, e := range misplaced {
 		x.followPolicy(e)
 	}

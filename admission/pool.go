@@ -198,10 +198,10 @@ type poolJobs struct {
 	// costlyJobs counts those with a cost above 1 or costs by meter, and keyedJobs those with a lock key or keys.
 	costlyJobs, keyedJobs int64
 	categoryUse           map[string]int64
-	jobDeadlines          collection.Tree[jobDeadline] // of queued jobs
+	jobDeadlines          jobTree                      // of queued jobs
 	oversized             collection.Tree[jobDeadline] // queued jobs that no longer fit a bucket
-	deadLetters           collection.Tree[deadKey]     // oldest first
-	expiringDead          collection.Tree[deadKey]     // the dead letters that dead_retention will drop
+	deadLetters           jobTree                      // oldest first
+	expiringDead          jobTree                      // the dead letters that dead_retention will drop
 	pausedGroups          Occupancy
 	// swept counts the dead letters that were dropped for being too old or too many. skipped counts the scheduled runs
 	// of recurring jobs that were missed and not caught up on.
@@ -221,7 +221,7 @@ type poolJobs struct {
 	ordered                 collection.Tree[orderedJob]
 }
 
-func newPool(name string, num uint32, level FeatureLevel) *pool {
+func newPool(name string, num uint32, level FeatureLevel, jobs *jobStore) *pool {
 	return &pool{
 		name: name, num: num, featureLevel: level, buckets: limit.NewSet(level.bucketRules()), seen: idempotency.New(),
 		poolTenants: poolTenants{
@@ -245,8 +245,8 @@ func newPool(name string, num uint32, level FeatureLevel) *pool {
 			keyWaiters:    collection.NewTree(keyWaiterLess), capLines: collection.NewTree(keyWaiterLess), refundWaiters: collection.NewTree(parkedKeyLess),
 		},
 		poolJobs: poolJobs{
-			categoryUse: map[string]int64{}, jobDeadlines: collection.NewTree(jobDeadlineLess),
-			deadLetters: collection.NewTree(deadKeyLess), expiringDead: collection.NewTree(deadKeyLess),
+			categoryUse: map[string]int64{}, jobDeadlines: jobs.newTree(byDeadline),
+			deadLetters: jobs.newTree(byDeath), expiringDead: jobs.newTree(byDeath),
 			oversized: collection.NewTree(jobDeadlineLess), ordered: collection.NewTree(orderedJobLess), sweeping: collection.NewTree(nameLess),
 			awaitingMemory: collection.NewTree(nameLess),
 			keyLines:       collection.NewTree(keyedQueueLess), keyContenders: collection.NewTree(keyedQueueLess), keyTimers: collection.NewTree(queueTimerLess),

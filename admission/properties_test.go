@@ -331,12 +331,11 @@ func TestNothingIsStranded(t *testing.T) {
 		if applied.Err != nil {
 			t.Fatalf("the open policy was refused: %v", applied.Err)
 		}
-		collection.Scan(s.due.jobs, func(i jobItem) bool {
-			if i.row.state == jobQueued && !s.due.keyRuns(i.row.flow().tenant, i.key) {
-				t.Errorf("entry %s of %s is still queued", i.row.key, i.row.flow().tenant.id)
+		for _, e := range s.due.jobs.list() {
+			if e.state == jobQueued && !s.due.keyRuns(e.flow().tenant, e.key) {
+				t.Errorf("entry %s of %s is still queued", e.key, e.flow().tenant.id)
 			}
-			return true
-		})
+		}
 	})
 }
 

@@ -366,8 +366,7 @@ func (x *dueIndex) turnOf(e *dueJob) (jobs, routes int64) {
 		return 0, 0
 	}
 	for _, q := range r.ready[:min(len(r.ready), maxRoutesAhead)] {
-		jobs += collection.Rank(x.queued, queueKey{queue: q.num, at: e.place()}, queueKeyLess) -
-			collection.Rank(x.queued, queueKey{queue: q.num, at: place{first: beginning}}, queueKeyLess)
+		jobs += int64(x.queued.Count(x.queued.seek(q.front, q.start()), x.queued.seek(q.back, q.key(e.place()))))
 	}
 	for at := r.flow.ring.front; at != r && routes < maxRoutesAhead; at = at.next {
 		routes++

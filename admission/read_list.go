@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/admitd/admit/admission/internal/collection"
+	"github.com/admitd/admit/admission/internal/slab"
 )
 
 // This file looks up jobs, and lists dead letters and permits. The lists read an Image, so that a long scan does not
@@ -125,15 +126,15 @@ func (im *Image) ListDead(pool string, f DeadFilter, after DeadPlace, limit int)
 		return nil, err
 	}
 	var rows []ListedJob
-	visit := func(e *dueJob) bool {
-		if e.state == jobDead && e.matches(&f) && len(rows) < limit {
-			rows = append(rows, im.listed(e))
+	visit := func(v *jobView) bool {
+		if len(rows) < limit && f.selects(v) {
+			rows = append(rows, im.listed(v.job()))
 		}
 		return len(rows) < limit
 	}
-	from := jobItem{tenant: after.Tenant, key: after.Key, occurrence: after.Letter + 1}
+	from := jobName{tenant: after.Tenant, key: after.Key, occurrence: after.Letter + 1}
 	if p.deadLetters.Len() <= fewDeadLetters {
-		p.scanDeadLetters(&f, from, visit)
+		p.scanDeadLetters(from, visit)
 	} else {
 		im.scanJobs(p, f.Tenant, f.KeyPrefix, from, visit)
 	}
@@ -143,16 +144,17 @@ func (im *Image) ListDead(pool string, f DeadFilter, after DeadPlace, limit int)
 // fewDeadLetters is how many dead letters ListDead sorts for a page, rather than look for them among the pool's jobs.
 const fewDeadLetters = 2000
 
-// scanDeadLetters visits the pool's matching dead letters in key order, from a cursor on, until visit returns false.
-func (p *poolImage) scanDeadLetters(f *DeadFilter, from jobItem, visit func(*dueJob) bool) {
-	sorted := collection.NewTree(jobLess)
-	collection.Scan(p.deadLetters, func(k deadKey) bool {
-		if k.job.matches(f) {
-			sorted.Set(k.job.item())
+// scanDeadLetters visits the pool's dead letters in key order, from a cursor on, until visit returns false.
+func (p *poolImage) scanDeadLetters(from jobName, visit func(*jobView) bool) {
+	jobs := p.deadLetters.store
+	refs := slices.DeleteFunc(slices.Collect(p.deadLetters.From(slab.Cursor{})), func(ref slab.Ref) bool { return jobs.compareName(ref, &from) < 0 })
+	slices.SortFunc(refs, jobs.compareNames)
+	var v jobView
+	for _, ref := range refs {
+		if jobs.view(ref, &v); !visit(&v) {
+			return
 		}
-		return true
-	})
-	collection.Ascend(sorted, from, func(i jobItem) bool { return visit(i.row) })
+	}
 }
 
 // StopsAtDeadLetter reports whether a pool has stop_at_dead_letter.
@@ -170,8 +172,6 @@ func (im *Image) servedPool(name string) (*poolImage, *Error) {
 	}
 	return &im.perPool[slices.IndexFunc(im.perPool, func(p poolImage) bool { return p.name == name })], nil
 }
-
-func (e *dueJob) duePlace() place { return place{e.due, e.seq} }
 
 func (s *State) listed(e *dueJob) ListedJob {
 	row := e.listed(s.w-Wall(s.t), s.permits.live, s.permits.parts, s.due.pausedGroups)

@@ -3,6 +3,8 @@ package admission
 import (
 	"container/heap"
 	"slices"
+
+	"github.com/admitd/admit/admission/internal/slab"
 )
 
 // ListJobs returns up to limit queued and claimed jobs after the cursor, ordered by due time and then by arrival. It
@@ -11,46 +13,54 @@ func (im *Image) ListJobs(f ListFilter, afterDue Wall, afterSeq uint64, limit in
 	if limit <= 0 {
 		return nil, nil
 	}
-	page := &jobHeap{latestFirst: true}
-	err := im.scanListed(&f, place{afterDue, afterSeq}, func(e *dueJob) {
-		switch {
-		case page.Len() < limit:
-			heap.Push(page, e)
-		case e.duePlace().compare(page.jobs[0].duePlace()) < 0:
-			page.jobs[0] = e
-			heap.Fix(page, 0)
-		}
-	})
+	found, err := im.firstListed(&f, place{afterDue, afterSeq}, limit)
 	if err != nil {
 		return nil, err
 	}
-	rows := make([]ListedJob, page.Len())
-	for i := range slices.Backward(rows) {
-		rows[i] = im.listed(heap.Pop(page).(*dueJob))
+	rows := make([]ListedJob, len(found))
+	for i := range found {
+		rows[i] = im.listed(im.jobs.job(found[i].ref))
 	}
 	return rows, nil
 }
 
-// A JobListing returns the pages of ListJobs after a cursor, with one scan for all of them.
+// A JobListing returns the pages of ListJobs after a cursor, with one scan for many of them.
 //
 // No index orders a pool's jobs by due time, because it would cost every job memory, and every Schedule and restart
-// time. A listing instead keeps a pointer to each job that its scan found, and looks the job up again when its turn
-// comes. So a page shows its jobs as they are now, and omits those that have ended. A job that has been put off is
-// listed at its new position. Jobs that were added after the scan are not listed.
+// time. A listing instead keeps the names of the next jobs, and looks each up again when its turn comes. So a page shows its
+// jobs as they are now, and omits those that have ended. A job that has been put off is listed at its new position. A job
+// that was added meanwhile is listed only if a later scan finds it.
 //
 // A JobListing is not safe for concurrent use.
 type JobListing struct {
 	filter  ListFilter
 	after   place
-	pending jobHeap
+	pending listingHeap[jobName]
+	// end is the position up to which pending has every job. more means that the scan found others after it.
+	end  place
+	more bool
 }
+
+// A scan keeps leastListed names, or one for each listedDivisor jobs of the node. So a listing takes a small part of the
+// jobs' memory, and needs at most listedDivisor scans.
+const leastListed, listedDivisor = 10_000, 32
 
 // NewJobListing scans for the jobs after the cursor.
 func (im *Image) NewJobListing(f ListFilter, afterDue Wall, afterSeq uint64) (*JobListing, *Error) {
 	l := &JobListing{filter: f, after: place{afterDue, afterSeq}}
-	err := im.scanListed(&f, l.after, func(e *dueJob) { l.pending.jobs = append(l.pending.jobs, e) })
-	heap.Init(&l.pending)
-	return l, err
+	return l, l.scan(im, l.after)
+}
+
+func (l *JobListing) scan(im *Image, after place) *Error {
+	limit := max(leastListed, im.jobs.Len()/listedDivisor)
+	found, err := im.firstListed(&l.filter, after, limit)
+	l.pending.items, l.more = make([]listingItem[jobName], len(found)), len(found) == limit
+	var v jobView
+	for i, at := range found { // in order, and so a heap
+		im.jobs.view(at.ref, &v)
+		l.pending.items[i], l.end = listingItem[jobName]{at.place, v.name()}, at.place
+	}
+	return err
 }
 
 // Next returns the next size jobs as they are in im. If more follow, it adds the first job of the next page.
@@ -59,70 +69,96 @@ func (l *JobListing) Next(im *Image, size int) ([]ListedJob, *Error) {
 		return nil, err
 	}
 	var rows []ListedJob
-	for l.pending.Len() > 0 {
-		scanned := l.pending.jobs[0]
-		current, ok := im.jobs.Get(scanned.item())
-		switch e := current.row; {
-		case !ok || !l.filter.selects(e, l.after):
+	var near slab.Cursor
+	var v jobView
+	for l.pending.Len() > 0 || l.more {
+		if l.pending.Len() == 0 {
+			if err := l.scan(im, l.end); err != nil {
+				return nil, err
+			}
+			continue
+		}
+		next := &l.pending.items[0]
+		ref := im.jobs.seek(&near, next.ref)
+		if ref != 0 {
+			im.jobs.view(ref, &v)
+		}
+		switch {
+		case ref == 0 || !l.filter.selects(&v, l.after) || (l.more && v.duePlace().compare(l.end) > 0):
 			heap.Pop(&l.pending)
-		case e.duePlace() != scanned.duePlace():
-			l.pending.jobs[0] = e
+		case v.duePlace() != next.place:
+			next.place = v.duePlace()
 			heap.Fix(&l.pending, 0)
 		case len(rows) == size:
-			return append(rows, im.listed(e)), nil
+			return append(rows, im.listed(v.job())), nil
 		default:
-			rows, l.after = append(rows, im.listed(e)), e.duePlace()
+			rows, l.after = append(rows, im.listed(v.job())), next.place
 			heap.Pop(&l.pending)
 		}
 	}
 	return rows, nil
 }
 
-// scanListed visits the jobs after a position that match the filter, in key order.
-func (im *Image) scanListed(f *ListFilter, after place, visit func(*dueJob)) *Error {
+// firstListed returns the first jobs after a position that match the filter, in order.
+func (im *Image) firstListed(f *ListFilter, after place, limit int) ([]listingItem[slab.Ref], *Error) {
 	if err := im.checkLane("lane", f.Pool, f.Lane); err != nil {
-		return err
+		return nil, err
 	}
 	p, err := im.servedPool(f.Pool)
 	if err != nil {
-		return err
+		return nil, err
 	}
-	im.scanJobs(p, f.Tenant, f.KeyPrefix, jobItem{}, func(e *dueJob) bool {
-		if f.selects(e, after) {
-			visit(e)
+	first := listingHeap[slab.Ref]{latestFirst: true}
+	im.scanJobs(p, f.Tenant, f.KeyPrefix, jobName{}, func(v *jobView) bool {
+		switch at := (listingItem[slab.Ref]{v.duePlace(), v.ref}); {
+		case (first.Len() == limit && at.compare(first.items[0].place) > 0) || !f.selects(v, after):
+		case first.Len() == limit:
+			first.items[0] = at
+			heap.Fix(&first, 0)
+		default:
+			if first.items = append(first.items, at); first.Len() == limit {
+				heap.Init(&first)
+			}
 		}
 		return true
 	})
-	return nil
+	slices.SortFunc(first.items, func(a, b listingItem[slab.Ref]) int { return a.compare(b.place) })
+	return first.items, nil
 }
 
 // selects reports whether a job of the filter's pool and tenant matches the rest of it, and comes after a position.
-func (f *ListFilter) selects(e *dueJob, after place) bool {
-	return ((e.state == jobQueued && !f.OnlyClaimed) || (e.state == jobClaimed && !f.OnlyQueued)) &&
-		(!f.Retrying || (e.state == jobQueued && e.tried())) &&
-		(f.FailureCode == "" || e.retriesWith(f.FailureCode)) &&
-		e.keyMatches(f.KeyPrefix, f.ExactKey) &&
-		(f.Lane == "" || e.flow().lane.name == f.Lane) &&
-		(f.Group == "" || e.queue.group == f.Group) &&
-		(f.DueBefore == 0 || e.due < f.DueBefore) &&
-		e.duePlace().compare(after) > 0
+func (f *ListFilter) selects(v *jobView, after place) bool {
+	return ((v.state == jobQueued && !f.OnlyClaimed) || (v.state == jobClaimed && !f.OnlyQueued)) &&
+		(v.queuedWith(flagTried) || (!f.Retrying && f.FailureCode == "")) &&
+		v.keyMatches(f.KeyPrefix, f.ExactKey) &&
+		(f.Lane == "" || v.lane().name == f.Lane) &&
+		(f.Group == "" || v.queue.group == f.Group) &&
+		(f.DueBefore == 0 || v.due < f.DueBefore) &&
+		v.duePlace().compare(after) > 0 &&
+		(f.FailureCode == "" || v.job().failedWith(f.FailureCode))
 }
 
-// jobHeap is a heap whose first job is due first, or last with latestFirst.
-type jobHeap struct {
-	jobs        []*dueJob
+// listingItem is a job with its due time.
+type listingItem[R any] struct {
+	place
+	ref R
+}
+
+// listingHeap is a heap whose first job is due first, or last with latestFirst.
+type listingHeap[R any] struct {
+	items       []listingItem[R]
 	latestFirst bool
 }
 
-func (h *jobHeap) Len() int { return len(h.jobs) }
-func (h *jobHeap) Less(i, j int) bool {
-	return (h.jobs[i].duePlace().compare(h.jobs[j].duePlace()) > 0) == h.latestFirst
+func (h *listingHeap[R]) Len() int { return len(h.items) }
+func (h *listingHeap[R]) Less(i, j int) bool {
+	return (h.items[i].compare(h.items[j].place) > 0) == h.latestFirst
 }
-func (h *jobHeap) Swap(i, j int) { h.jobs[i], h.jobs[j] = h.jobs[j], h.jobs[i] }
-func (h *jobHeap) Push(x any)    { h.jobs = append(h.jobs, x.(*dueJob)) }
-func (h *jobHeap) Pop() any {
-	last := len(h.jobs) - 1
-	e := h.jobs[last]
-	h.jobs = slices.Delete(h.jobs, last, last+1)
-	return e
+func (h *listingHeap[R]) Swap(i, j int) { h.items[i], h.items[j] = h.items[j], h.items[i] }
+func (h *listingHeap[R]) Push(x any)    { h.items = append(h.items, x.(listingItem[R])) }
+func (h *listingHeap[R]) Pop() any {
+	last := len(h.items) - 1
+	item := h.items[last]
+	h.items = slices.Delete(h.items, last, last+1)
+	return item
 }

@@ -3,14 +3,13 @@ package admission
 import (
 	"math"
 	"slices"
-	"strings"
 
 	"github.com/admitd/admit/admission/internal/collection"
 )
 
 // scanJobs visits the pool's jobs that have a key prefix, from a cursor on, until visit returns false. A non-empty
 // tenant restricts it to that tenant. It seeks past other keys, and past the tenants of other pools.
-func (im *Image) scanJobs(p *poolImage, tenantID, prefix string, from jobItem, visit func(*dueJob) bool) {
+func (im *Image) scanJobs(p *poolImage, tenantID, prefix string, from jobName, visit func(*jobView) bool) {
 	last := uint64(math.MaxUint64)
 	if tenantID != "" {
 		t, ok := p.named.Get(&tenant{id: tenantID})
@@ -19,26 +18,26 @@ func (im *Image) scanJobs(p *poolImage, tenantID, prefix string, from jobItem, v
 		}
 		last = t.num
 		if from.tenant < last {
-			from = jobItem{tenant: last}
+			from = jobName{tenant: last}
 		}
 	}
 	foreign := foreignTenants{pool: p}
 	for seek := true; seek; {
 		seek = false
-		collection.Ascend(im.jobs, from, func(i jobItem) bool {
-			switch {
-			case i.tenant > last:
-			case i.row.flow().tenant.pool.num != p.num:
-				from, seek = jobItem{tenant: foreign.skip(i.tenant)}, true
-			case i.key < prefix:
-				from, seek = jobItem{tenant: i.tenant, key: prefix}, true
-			case !strings.HasPrefix(i.key, prefix):
-				from, seek = jobItem{tenant: i.tenant + 1}, true
-			default:
-				return visit(i.row)
+		for v := range im.jobs.from(from) {
+			switch t := v.tenant; {
+			case t.num > last:
+			case t.pool.num != p.num:
+				from, seek = jobName{tenant: foreign.skip(t.num)}, true
+			case v.keyBefore(prefix):
+				from, seek = jobName{tenant: t.num, key: prefix}, true
+			case !v.keyBegins(prefix):
+				from, seek = jobName{tenant: t.num + 1}, true
+			case visit(v):
+				continue
 			}
-			return false
-		})
+			break
+		}
 	}
 }
 

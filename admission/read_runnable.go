@@ -229,11 +229,13 @@ func (r *simulatedGrants) startQueue(q *queue) (started int64) {
 	if f.lane.pool.costlyJobs == 0 || f.lane.jobsPerPermit() > 1 {
 		return r.start(f, q.first, due)
 	}
-	collection.Ascend(r.due.queued, queueKey{queue: q.num, at: q.head}, func(next queueKey) bool {
-		n := r.start(f, next.job, 1)
+	for next := range r.due.queued.from(q.front, q.key(q.head)) {
+		n := r.start(f, r.due.jobs.job(next.ref), 1)
 		started, r.steps = started+n, r.steps-1
-		return n > 0 && started < due && r.steps > 0
-	})
+		if n == 0 || started >= due || r.steps <= 0 {
+			break
+		}
+	}
 	return started
 }
 

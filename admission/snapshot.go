@@ -39,7 +39,7 @@ type rows struct {
 	flows        collection.Tree[flowItem]
 	dueQueues    collection.Tree[queueItem]
 	pausedGroups collection.Tree[pausedGroup]
-	jobs         collection.Tree[jobItem]
+	jobs         *jobStore
 	permits      collection.Tree[permitItem]
 	parts        collection.Tree[partItem]
 	ended        collection.Tree[endedItem]
@@ -55,7 +55,7 @@ func (s *State) cloneRows() rows {
 		flows:        collection.Clone(s.fair.flows),
 		dueQueues:    collection.Clone(s.due.dueQueues),
 		pausedGroups: collection.Clone(s.due.pausedGroups),
-		jobs:         collection.Clone(s.due.jobs),
+		jobs:         s.due.jobs.snapshot(),
 		permits:      collection.Clone(s.permits.live),
 		parts:        collection.Clone(s.permits.parts),
 		ended:        collection.Clone(s.permits.ended),
@@ -78,13 +78,13 @@ type poolImage struct {
 	// These indexes are used only to list jobs. They are not exported as rows.
 	ordered     collection.Tree[orderedJob]
 	named       collection.Tree[*tenant]
-	deadLetters collection.Tree[deadKey]
+	deadLetters jobTree
 }
 
-func (p *pool) image() poolImage {
+func (p *pool) image(jobs *jobStore) poolImage {
 	im := poolImage{
 		name: p.name, num: p.num, buckets: p.buckets.Snapshot(p.name), turns: collection.Clone(p.values.rows), seen: p.seen.Snapshot(),
-		ordered: collection.Clone(p.ordered), named: collection.Clone(p.named), deadLetters: collection.Clone(p.deadLetters),
+		ordered: collection.Clone(p.ordered), named: collection.Clone(p.named), deadLetters: p.deadLetters.snapshot(jobs),
 	}
 	if p.events.Exists() {
 		im.events = new(p.events.Snapshot())
@@ -135,7 +135,7 @@ func (s *State) Snapshot() *Image {
 		rows:      s.cloneRows(),
 	}
 	for _, p := range s.pools.list {
-		im.pools, im.perPool = append(im.pools, p.row()), append(im.perPool, p.image())
+		im.pools, im.perPool = append(im.pools, p.row()), append(im.perPool, p.image(im.jobs))
 		im.editions = append(im.editions, p.editionRows()...)
 	}
 	s.version++
@@ -150,15 +150,15 @@ func (im *Image) Header() Header { return im.header }
 // ended permits, request IDs, done dedupe keys and receipts, and last the event streams, the usage ledgers and the
 // finished jobs. The order within each kind is deterministic too.
 func (im *Image) Rows() iter.Seq[Row] {
-	return im.rowsWith(func(i jobItem) Row { return i.export() })
+	return im.rowsWith(func(e *dueJob) Row { return e.export() })
 }
 
 // Stream is Rows for callers that keep no row: each job is a *JobRow that the next one overwrites. Otherwise
 // millions of jobs would produce as much garbage as the state is large.
 func (im *Image) Stream() iter.Seq[Row] {
 	var row JobRow
-	return im.rowsWith(func(i jobItem) Row {
-		row = i.export()
+	return im.rowsWith(func(e *dueJob) Row {
+		row = e.export()
 		return &row
 	})
 }
@@ -176,7 +176,7 @@ func (im *Image) Len() int64 {
 	return int64(n)
 }
 
-func (im *Image) rowsWith(job func(jobItem) Row) iter.Seq[Row] {
+func (im *Image) rowsWith(job func(*dueJob) Row) iter.Seq[Row] {
 	byNum := slices.SortedFunc(slices.Values(im.perPool), func(a, b poolImage) int { return cmp.Compare(a.num, b.num) })
 	return func(yield func(Row) bool) {
 		_ = yield(im.policy) &&
@@ -190,7 +190,7 @@ func (im *Image) rowsWith(job func(jobItem) Row) iter.Seq[Row] {
 			exportAll(im.pausedGroups, yield, pausedGroup.export) &&
 			exportAll(im.flows, yield, flowItem.export) &&
 			exportAll(im.dueQueues, yield, im.exportQueue) &&
-			exportAll(im.jobs, yield, job) &&
+			exportSeq(im.jobs.all, yield, job) &&
 			exportAll(im.permits, yield, permitItem.export) &&
 			exportAll(im.parts, yield, partItem.export) &&
 			exportPools(byNum, yield, (*poolImage).exportLayers) &&

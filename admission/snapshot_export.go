@@ -101,8 +101,7 @@ func (im *Image) exportQueue(i queueItem) QueueRow {
 
 func (g pausedGroup) export() PausedGroupRow { return PausedGroupRow{g.tenant.num, g.name} }
 
-func (i jobItem) export() JobRow {
-	e := i.row
+func (e *dueJob) export() JobRow {
 	retry := *e.retry
 	retry.MaxAttempts = e.maxAttempts
 	row := JobRow{

@@ -139,7 +139,7 @@ func (r *restorer) buildPools() error {
 		if !ok {
 			return fmt.Errorf("no row for pool %q", name)
 		}
-		p := newPool(name, row.Num, r.s.featureLevel)
+		p := newPool(name, row.Num, r.s.featureLevel, r.s.due.jobs)
 		r.s.addPool(p)
 		r.s.configurePool(p)
 		if err := p.restore(row, r.s.moment()); err != nil {
@@ -253,11 +253,11 @@ func (r *restorer) buildIndexes() error {
 	// by which time another queue of the same route has put that route in the order.
 	slices.SortFunc(r.ready, func(a, b *queueRow) int { return cmp.Compare(a.turn-1, b.turn-1) })
 	for _, row := range r.ready {
-		first, ok := row.firstIn(r.s.due.queued)
+		first, ok := r.s.due.firstQueued(row.queue)
 		if !ok {
 			return fmt.Errorf("ready queue %q/%q has no queued entry", row.route.name, row.group)
 		}
-		row.head, row.first = first.at, first.job
+		row.head, row.first = first.at, r.s.due.jobs.job(first.ref)
 		r.s.due.listInGroup(row.queue, true)
 		r.s.due.offer(row.queue)
 	}

@@ -169,6 +169,9 @@ func (r *restorer) addJob(row *JobRow) error {
 		e.extra = e.withRerun(rerun{row.Rerun, row.RerunDue, r.cadence(row.RerunCadence), row.RerunSeq})
 	}
 	e.retry = r.retry(row.Retry)
+	if r.s.due.jobToWrite(f.tenant, e.key, e.occurrence) != nil || e.state < jobQueued || e.state > jobDead {
+		return fmt.Errorf("entry %q is repeated, or has the unknown state %d", row.Key, row.State)
+	}
 	key := queueName{f, row.Route, row.Group, jobSize{row.SizeMeter, row.SizeLeast}, queueKeys{row.LockKey, row.Keys, row.Follows}}
 	if row.UnreadKeys {
 		key.keys.keys = row.QueueKeys
@@ -188,7 +191,7 @@ func (r *restorer) addJob(row *JobRow) error {
 // name.
 func (r *restorer) placeholderQueue(key queueName) *queue {
 	if r.names[key] == nil {
-		r.names[key] = &queue{route: &route{flow: key.flow, name: key.route}, group: key.group, size: key.size, keys: key.keys}
+		r.names[key] = key.placeholder()
 	}
 	return r.names[key]
 }

@@ -64,7 +64,7 @@ type counters struct {
 	positions uint32
 	// seq breaks ties by arrival.
 	seq uint64
-	// locals numbers the flows and job queues within this process. It is not replicated.
+	// locals numbers the flows within this process. It is not replicated.
 	locals uint64
 	// version is incremented by each Snapshot and View. A row with the current version is in no snapshot, and can
 	// be written in place.
@@ -192,8 +192,8 @@ func (s *State) Due() (w Wall, ok bool) {
 				w, ok = first.at, true
 			}
 		}
-		if first, found := p.jobDeadlines.Min(); found && (!ok || first.at < w) {
-			w, ok = first.at, true
+		if first, found := p.jobDeadlines.first(); found && (!ok || first.at.first < w) {
+			w, ok = first.at.first, true
 		}
 		if first, found := p.nextOversized(); found && (!ok || first.at < w) {
 			w, ok = first.at, true

@@ -119,8 +119,8 @@ func (s *State) stepRepair()           { s.due.repairDueTimes(&s.jumps) }
 func (s *State) sweeps(p *pool) bool { return p.sweep.Running || p.sweeping.Len() > 0 }
 
 func (s *State) hasOverdue(p *pool) bool {
-	first, ok := p.jobDeadlines.Min()
-	return ok && first.at <= s.w
+	first, ok := p.jobDeadlines.first()
+	return ok && first.at.first <= s.w
 }
 
 func (s *State) hasOversized(p *pool) bool {

@@ -80,7 +80,7 @@ func (x *deleter) endWaiters() bool {
 func (x *deleter) removeJobs() bool {
 	t := x.tenant()
 	for t.jobs > 0 && x.budget.Spend(workCost) {
-		x.s.withdraw(firstFrom(x.s.due.jobs, jobItem{tenant: t.num}).row)
+		x.s.withdraw(x.s.due.firstOf(t))
 	}
 	return t.jobs == 0
 }

@@ -96,6 +96,17 @@ func (l Limits) WithDefaults(budget int64) Limits {
 	}
 }
 
+// WithJobDefaults fills in the limits on jobs and their dedupe keys, for a feature level at which those are packed.
+func (l Limits) WithJobDefaults(budget int64) Limits {
+	jobs, keys := budget/64, budget/32
+	if l.Entries == 0 {
+		l.Entries = max(10_000_000, jobs)
+		l.EntriesPerTenant = cmp.Or(l.EntriesPerTenant, max(l.Entries/10, jobs))
+	}
+	l.DedupeKeys = cmp.Or(l.DedupeKeys, max(1_000_000, keys))
+	return l
+}
+
 func (t TokenShare) withDefaults() TokenShare {
 	t.TTL = cmp.Or(t.TTL, 10*time.Second)
 	t.IdleReturn = cmp.Or(t.IdleReturn, min(2*time.Second, t.TTL))

@@ -52,6 +52,13 @@ func (r *Reader) Text() []byte {
 	return text
 }
 
+// String reads a copy of the next bytes.
+func (r *Reader) String(size int64) string {
+	text := (*r)[:size]
+	*r = (*r)[size:]
+	return string(text)
+}
+
 // Sparse reads what AppendSparse wrote into numbers, which must be all 0.
 func (r *Reader) Sparse(numbers []int64) {
 	for present := r.Uvarint(); present != 0; present &= present - 1 {

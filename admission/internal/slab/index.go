@@ -190,10 +190,10 @@ func (x *Index) From(c Cursor) iter.Seq[Ref] {
 	}
 }
 
-// Rank counts the records before a cursor. It visits each leaf before it.
-func (x *Index) Rank(c Cursor) int {
-	n := int(c.at)
-	for _, l := range x.leaves[:c.leaf] {
+// Count returns the number of records from a cursor up to a later one. It visits each leaf between them.
+func (x *Index) Count(from, to Cursor) int {
+	n := int(to.at - from.at)
+	for _, l := range x.leaves[from.leaf:to.leaf] {
 		n += len(l.refs)
 	}
 	return n

@@ -34,8 +34,8 @@ func (s *numbered) agrees(t *testing.T, model map[int][]byte, r *rand.Rand) {
 	for range 20 {
 		key, c := r.IntN(modelKeys+2)-1, Cursor{r.Int32N(20), r.Int32N(leafRefs)}
 		rank, has := slices.BinarySearch(keys, key)
-		if found := s.index.Seek(&c, s.key(key)); (found != 0) != has || s.index.Rank(c) != rank || s.index.At(c) != padded[rank+1] {
-			t.Fatalf("key %d is at rank %d (found: %d), want %d (%t)", key, s.index.Rank(c), found, rank, has)
+		if found := s.index.Seek(&c, s.key(key)); (found != 0) != has || s.index.Count(Cursor{}, c) != rank || s.index.At(c) != padded[rank+1] {
+			t.Fatalf("key %d is at rank %d (found: %d), want %d (%t)", key, s.index.Count(Cursor{}, c), found, rank, has)
 		}
 		if !slices.Equal(slices.Collect(s.index.From(c)), refs[rank:]) {
 			t.Fatalf("the records from key %d differ", key)
