@@ -52,7 +52,7 @@ func (s *State) scheduleOne(p *pool, spec *JobSpec) ScheduledJob {
 			return res
 		}
 	}
-	if spec.Dedupe && (running || p.seen.Receipt(spec.Tenant, spec.Key, s.t) != nil) {
+	if spec.Dedupe && (running || p.seen.HasReceipt(spec.Tenant, spec.Key, s.t)) {
 		return ScheduledJob{Status: ScheduleDuplicate}
 	}
 	lane, err := t.laneFor(spec.Category)

@@ -168,6 +168,7 @@ var ruleLevels = [ruleCount]FeatureLevel{
 	shareCounts: Level11,
 	splitBudget: Level11,
 	packUsage:   Level11,
+	packRecords: Level11,
 }
 
 // has reports whether a rule applies at this level.

@@ -330,6 +330,8 @@ const (
 	splitBudget
 	// packUsage: the usage ledger is charged by the packed size of its rows, and folds none for lack of memory.
 	packUsage
+	// packRecords: receipts and finished records are charged by their packed size, and a lane keeps a million records by default.
+	packRecords
 
 	ruleCount
 )

@@ -124,7 +124,7 @@ func (h *holder) jobKeyBytes(counted bool) int64 {
 	if !counted {
 		return 0
 	}
-	return h.pool.seen.DedupeKeys.Size(h.Owner).Bytes
+	return h.pool.seen.ReceiptBytes(h.Owner, h.pool.featureLevel.has(packRecords))
 }
 
 // rows returns the number of one tenant's rows in a table.

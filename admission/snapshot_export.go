@@ -209,7 +209,7 @@ func (p *poolImage) exportReceipts(yield func(Row) bool) bool {
 		return ReceiptRow{
 			Pool: p.name, Key: r.ID, Digest: r.Digest, Statuses: []byte(r.Result), At: r.At, Seq: r.Seq, Owner: r.Owner, RetryFor: r.RetryFor,
 		}
-	}) && exportSeq(p.seen.Receipts, yield, func(r *idempotency.Receipt) ReceiptRow {
+	}) && exportSeq(p.seen.Receipts, yield, func(r idempotency.Receipt) ReceiptRow {
 		return ReceiptRow{Pool: p.name, Tenant: r.Tenant, Key: r.Key, At: r.At, Seq: r.Seq}
 	})
 }

@@ -1,6 +1,9 @@
 package idempotency
 
-import "github.com/admitd/admit/admission/internal/collection"
+import (
+	"github.com/admitd/admit/admission/internal/collection"
+	"github.com/admitd/admit/admission/internal/slab"
+)
 
 // LiveOf returns the number of a tenant's request IDs that have live permits.
 func (t *Table) LiveOf(tenant string) int64 { return t.liveCounts.Held(tenant) }
@@ -23,14 +26,10 @@ func (t *Table) DeleteTenant(tenant string, b *collection.Budget) (done bool) {
 
 // DeleteReceipts deletes the tenant's receipts, and reports whether none is left.
 func (s *receipts) DeleteReceipts(tenant string, b *collection.Budget) (done bool) {
-	for {
-		r, ok := collection.AtOrAfter(s.byKey, &Receipt{Tenant: tenant})
-		if !ok || r.Tenant != tenant {
-			return true
-		}
-		if !b.Spend(collection.RowCost) {
-			return false
-		}
-		s.dropReceipt(r)
+	var first slab.Cursor
+	for s.owners.Number(tenant) != 0 && b.Spend(collection.RowCost) {
+		s.byKey.Seek(&first, s.withKey(tenant, ""))
+		s.dropReceipt(s.byKey.At(first))
 	}
+	return s.owners.Number(tenant) == 0
 }

@@ -22,7 +22,7 @@ type Store struct {
 
 // New returns an empty store.
 func New() *Store {
-	return &Store{Grants: newTable(), Schedules: newTable(), receipts: newReceipts()}
+	return &Store{Grants: newTable(), Schedules: newTable()}
 }
 
 // Requests returns the number of request IDs of Acquire and NextDue.
@@ -38,16 +38,16 @@ func (s *Store) Expire(now logtime.Instant, budget int) {
 // Snapshot is a point-in-time view of a store. Any goroutine may read it.
 type Snapshot struct {
 	grants, schedules collection.Tree[*row]
-	receipts          collection.Tree[*Receipt]
+	receipts          *receiptImage
 }
 
 // Snapshot returns a view. It copies no rows.
 func (s *Store) Snapshot() Snapshot {
-	return Snapshot{collection.Clone(s.Grants.byID), collection.Clone(s.Schedules.byID), collection.Clone(s.byKey)}
+	return Snapshot{collection.Clone(s.Grants.byID), collection.Clone(s.Schedules.byID), s.image()}
 }
 
 // Len returns the number of requests and receipts.
-func (s Snapshot) Len() int { return s.grants.Len() + s.schedules.Len() + s.receipts.Len() }
+func (s Snapshot) Len() int { return s.grants.Len() + s.schedules.Len() + s.receipts.byKey.Len() }
 
 // Grants yields the requests of Acquire and NextDue by tenant and ID.
 func (s Snapshot) Grants(yield func(Request) bool) { scan(s.grants, yield) }
@@ -58,6 +58,3 @@ func (s Snapshot) Schedules(yield func(Request) bool) { scan(s.schedules, yield)
 func scan(rows collection.Tree[*row], yield func(Request) bool) {
 	collection.Scan(rows, func(r *row) bool { return yield(r.request()) })
 }
-
-// Receipts yields the receipts by tenant and key.
-func (s Snapshot) Receipts(yield func(*Receipt) bool) { collection.Scan(s.receipts, yield) }

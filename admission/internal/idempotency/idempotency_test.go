@@ -68,7 +68,7 @@ func TestReceiptsOfEachKindAreBoundedApart(t *testing.T) {
 	s.Expire(window, 10)
 	want(t, "IDs after the window", s.Schedules.Len(), 0)
 	want(t, "done keys after the window", s.DedupeKeys.Total(), 1)
-	want(t, "a done key after its retention", s.Receipt("a", "job", 2*window), nil)
+	want(t, "a done key after its retention", s.HasReceipt("a", "job", 2*window), false)
 }
 
 func TestEvictionTakesTheOldestEndedIDOfTheLargestHolder(t *testing.T) {
