@@ -77,5 +77,6 @@ func (s *State) setLevel(level FeatureLevel) {
 		p.featureLevel = level
 		p.buckets.SetRules(level.bucketRules())
 		p.usage.ChargePacked(level.has(packUsage))
+		p.finished.ChargePacked(level.has(packRecords))
 	}
 }

@@ -205,6 +205,7 @@ func (s *State) configureFields(p *pool, cfg *PoolPolicy) {
 }
 
 func (s *State) configureRecords(p *pool, cfg *PoolPolicy) {
+	p.finished.ChargePacked(s.featureLevel.has(packRecords))
 	p.finished.Configure(cfg.FinishedJobs)
 	p.ledgerFollowsTenants = s.effectivePolicy(p).Usage.RowsPerDay == 0
 	p.usage.Configure(cfg.Usage, p.buckets.Meters(), s.t)

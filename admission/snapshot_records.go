@@ -60,5 +60,5 @@ func (p *poolImage) exportRecords(yield func(Row) bool) bool {
 	if !exportSeq(p.usage.Resets(), yield, func(r UsageReset) UsageResetRow { return UsageResetRow{p.name, r} }) {
 		return false
 	}
-	return p.finished == nil || exportSeq(p.finished.Jobs(), yield, func(j *FinishedJob) FinishedRow { return FinishedRow{p.name, *j} })
+	return p.finished == nil || exportSeq(p.finished.Jobs(), yield, func(j FinishedJob) FinishedRow { return FinishedRow{p.name, j} })
 }

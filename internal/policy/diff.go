@@ -63,7 +63,8 @@ func compare(was, is *admitv1.Policy) []Change {
 func withDefaultsShown(p *admitv1.Pool) protoreflect.Message {
 	p = proto.CloneOf(p)
 	p.StopAtDeadLetter = cmp.Or(p.StopAtDeadLetter, new(true))
-	p.FinishedJobs = cmp.Or(p.FinishedJobs, &admitv1.FinishedJobs{MaxCount: new(defaultFinishedJobs.MaxCount)})
+	p.FinishedJobs = cmp.Or(p.FinishedJobs, &admitv1.FinishedJobs{})
+	p.FinishedJobs.MaxCount = cmp.Or(p.FinishedJobs.MaxCount, new(defaultFinishedJobs.WithDefaults(true).MaxCount))
 	return p.ProtoReflect()
 }
 

@@ -28,13 +28,13 @@ func TestDiffOfJobAndGatewaySettings(t *testing.T) {
 		want    []string
 	}{
 		{"stop_at_dead_letter: false, finished_jobs: {max_count: 0}", "", []string{
-			"pools[p].finished_jobs.max_count: 0 -> 10000",
+			"pools[p].finished_jobs.max_count: 0 -> 1000000",
 			"pools[p].stop_at_dead_letter: false -> true",
-			"the last 10000 finished jobs are now recorded; to record none, set finished_jobs: {max_count: 0}",
+			"the last 1000000 finished jobs are now recorded; to record none, set finished_jobs: {max_count: 0}",
 			"ordered jobs now wait behind a new dead letter until it is redriven or purged; to let them run, set stop_at_dead_letter: false",
 		}},
 		{"", "stop_at_dead_letter: false, finished_jobs: {max_count: 0}", []string{
-			"pools[p].finished_jobs.max_count: 10000 -> 0",
+			"pools[p].finished_jobs.max_count: 1000000 -> 0",
 			"pools[p].stop_at_dead_letter: true -> false",
 			"the record of finished jobs is turned off and deleted",
 			"ordered jobs now run past a new dead letter; those that already wait behind one keep waiting",
@@ -44,7 +44,8 @@ func TestDiffOfJobAndGatewaySettings(t *testing.T) {
 			"rule r now keeps names such as ann@example.com: usage and overrides under their hashes stop applying; to hash them, set keep_tenant_names: false",
 		}},
 		{fmt.Sprintf(gatewayRules, ", keep_tenant_names: true"), fmt.Sprintf(gatewayRules, ""), nil},
-		{"", "stop_at_dead_letter: true, finished_jobs: {max_count: 10000}", nil},
+		{"", "stop_at_dead_letter: true, finished_jobs: {max_count: 1000000}", nil},
+		{"finished_jobs: {max_count: 10000}", "", []string{"pools[p].finished_jobs.max_count: 10000 -> 1000000"}},
 		{"lanes: [{name: a}, {name: b}]", "lanes: [{name: a, retry: {max: 5s}}, {name: b}]", []string{
 			"pools[p].lanes[a].retry:  -> {max: 5s}",
 			"retry in lane a is 25 attempts with delays of 1s to 5s, was 25 attempts with delays of 1s to 1h" + follow,

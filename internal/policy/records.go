@@ -31,9 +31,10 @@ func usageMessage(u admission.UsagePolicy) *admitv1.UsageLedger {
 	}
 }
 
-// defaultFinishedJobs is the record of a pool that does not mention it. This default, like that of stop_at_dead_letter, is
-// filled in here and not by the engine, so that a stored policy keeps its meaning until it is applied again.
-var defaultFinishedJobs = admission.FinishedJobsPolicy{Enabled: true, MaxCount: 10_000}
+// defaultFinishedJobs is the record of a pool that does not mention it. Like stop_at_dead_letter, it is switched on here and
+// not by the engine, so that a stored policy keeps its meaning until it is applied again. The engine chooses the size, which
+// depends on the feature level.
+var defaultFinishedJobs = admission.FinishedJobsPolicy{Enabled: true}
 
 func finishedJobs(f *admitv1.FinishedJobs) admission.FinishedJobsPolicy {
 	switch {
@@ -63,7 +64,7 @@ func (e *effects) records() {
 	case is.Retention < was.Retention:
 		e.add("", "usage retention shrinks: older days are deleted, which needs --force if there are any")
 	}
-	switch was, is := e.was.FinishedJobs.WithDefaults(), e.is.FinishedJobs.WithDefaults(); {
+	switch was, is := e.was.FinishedJobs.WithDefaults(true), e.is.FinishedJobs.WithDefaults(true); {
 	case !was.Enabled && is.Enabled:
 		e.add("", "the last %d finished jobs are now recorded; to record none, set finished_jobs: {max_count: 0}", is.MaxCount)
 	case !was.Enabled:

@@ -14,7 +14,7 @@ func (l *Log) RecordsOf(tenant string) (n int64) {
 func (l *Log) DeleteTenant(tenant string, b *collection.Budget) (done bool) {
 	for _, in := range l.lanes {
 		for in.counts.Held(tenant) > 0 && b.Spend(collection.RowCost) {
-			l.remove(in.byTenant.oldest.Get(tenant))
+			l.remove(l.oldestOf(in, tenant))
 		}
 	}
 	return l.RecordsOf(tenant) == 0

@@ -5,15 +5,14 @@ import (
 	"cmp"
 	"errors"
 	"iter"
-	"math"
 	"slices"
 	"strings"
 	"time"
 
-	"github.com/admitd/admit/admission/internal/collection"
 	"github.com/admitd/admit/admission/internal/logtime"
 	"github.com/admitd/admit/admission/internal/occupancy"
 	"github.com/admitd/admit/admission/internal/policy"
+	"github.com/admitd/admit/admission/internal/slab"
 )
 
 // Outcome is how a job ended. Its values are stored, so they must not change.
@@ -31,7 +30,7 @@ func (o Outcome) String() string {
 	return map[Outcome]string{Done: "DONE", Dead: "DEAD", Cancelled: "CANCELLED"}[o]
 }
 
-// Job is the record of a key's latest finished job. It never changes, so readers may keep it.
+// Job is the record of a key's latest finished job. The log stores it packed, and readers get a copy.
 type Job struct {
 	Tenant, Key, Category string
 	Outcome               Outcome
@@ -54,8 +53,6 @@ type Job struct {
 // Waited returns the time from when the job was first due until its last attempt began, or until it ended in the queue.
 func (j *Job) Waited() time.Duration { return max(cmp.Or(j.StartedAt, j.FinishedAt).Sub(j.DueAt), 0) }
 
-type jobID struct{ tenant, key string }
-
 // Log holds the records. The zero Log is switched off.
 //
 // Each lane keeps up to MaxCount records, and a full lane drops the oldest record of the tenant with the most in it. So a
@@ -65,29 +62,38 @@ type jobID struct{ tenant, key string }
 //
 // A record stays in the lane in which its job ended, also if the policy then removes that lane.
 type Log struct {
-	policy policy.FinishedJobs
-	byID   collection.Map[jobID, *record]
+	// stated is the policy without its defaults, which depend on packed.
+	stated, policy policy.FinishedJobs
+	packed         bool
+
+	records slab.Heap
+	tenants occupancy.Owners
+	texts   sharedTexts
+	byKey   index
 	// lanes is sorted by name. It may have empty lanes, which must not affect any result.
 	lanes []*lane
 }
 
-// Configure applies p, which must have its defaults filled in. Switching the log off deletes it.
+// Configure applies p, whose zero limits mean the defaults. Switching the log off deletes it.
 func (l *Log) Configure(p policy.FinishedJobs) {
 	if !p.Enabled {
-		*l = Log{}
+		*l = Log{packed: l.packed}
 	}
-	l.policy = p
+	l.stated, l.policy = p, p.WithDefaults(l.packed)
 	l.lanes = slices.DeleteFunc(l.lanes, func(in *lane) bool { return in.all.Len() == 0 })
 }
 
-// Enabled reports whether the log keeps records. Only Configure and Restore may be called on a disabled log.
+// ChargePacked selects the charges and the default size of feature level 11. Both sums are kept, so it visits no record.
+func (l *Log) ChargePacked(packed bool) { l.packed, l.policy = packed, l.stated.WithDefaults(packed) }
+
+// Enabled reports whether the log keeps records. Only Configure, ChargePacked and Restore may be called on a disabled log.
 func (l *Log) Enabled() bool { return l.policy.Enabled }
 
 // laneNamed returns the lane with that name, and adds it if there is none.
 func (l *Log) laneNamed(name string) *lane {
 	i, found := slices.BinarySearchFunc(l.lanes, name, func(in *lane, name string) int { return strings.Compare(in.name, name) })
 	if !found {
-		l.lanes = slices.Insert(l.lanes, i, &lane{name: name, all: collection.NewTree(newer)})
+		l.lanes = slices.Insert(l.lanes, i, &lane{name: name})
 	}
 	return l.lanes[i]
 }
@@ -96,17 +102,19 @@ func (l *Log) laneNamed(name string) *lane {
 func (l *Log) Add(j Job) {
 	j.Seq = 1
 	for _, in := range l.lanes {
-		newest, _ := in.all.Min()
-		j.Seq = max(j.Seq, newest.seq+1)
+		if newest := in.all.Last(); newest != 0 {
+			j.Seq = max(j.Seq, l.record(newest).seq()+1)
+		}
 	}
-	in, old := l.laneNamed(j.Lane), l.byID.Get(jobID{j.Tenant, j.Key})
-	if old != nil {
-		l.remove(old)
+	in := l.laneNamed(j.Lane)
+	grows := true
+	if old := l.byKey.Seek(&l.byKey.added, l.withKey(j.Key, j.Tenant)); old != 0 {
+		grows = l.remove(old) != in
 	}
-	if grows := old == nil || old.Lane != j.Lane; grows && int64(in.all.Len()) >= l.policy.MaxCount {
-		l.remove(in.nextToEvict())
+	if grows && int64(in.all.Len()) >= l.policy.MaxCount {
+		l.remove(l.nextToEvict(in))
 	}
-	l.insert(in, j)
+	l.insert(in, &j)
 }
 
 // Evict frees memory. It picks the tenant with the most records among those that lead a lane, and drops a record of that
@@ -125,50 +133,76 @@ func (l *Log) Evict(rank func(lane string) int) {
 			lowest = in
 		}
 	}
-	oldest, _ := lowest.all.Max()
-	if l.RecordsOf(oldest.Tenant) < most {
-		oldest.record = lowest.byTenant.oldest.Get(tenant)
+	oldest := lowest.all.First()
+	if l.RecordsOf(l.tenantOf(oldest)) < most {
+		oldest = l.oldestOf(lowest, tenant)
 	}
-	l.remove(oldest.record)
+	l.remove(oldest)
 }
 
-func (l *Log) insert(in *lane, j Job) {
-	r := &record{Job: j}
-	r.Lane = in.name // restored records share one string
-	l.byID.Set(jobID{j.Tenant, j.Key}, r)
-	in.add(r)
+func (l *Log) record(ref slab.Ref) record { return l.records.At(ref) }
+
+func (l *Log) tenantOf(ref slab.Ref) string { return l.tenants.Name(l.record(ref).tenant()) }
+
+func (l *Log) unpack(ref slab.Ref) (Job, textNumbers) {
+	return l.record(ref).unpack(&l.tenants.Names, &l.texts.Shared)
 }
 
-func (l *Log) remove(r *record) {
-	l.byID.Delete(jobID{r.Tenant, r.Key})
-	l.laneNamed(r.Lane).remove(r)
+func (l *Log) insert(in *lane, j *Job) {
+	tenant := l.tenants.Charge(j.Tenant, j.packedBytes())
+	texts := textNumbers{l.texts.hold(j.Lane), l.texts.hold(j.Category), l.texts.hold(j.WorkerID)}
+	ref := l.records.Add(pack(make([]byte, 0, 256), j, tenant, texts))
+	l.byKey.add(l.withKey(j.Key, j.Tenant), ref)
+	in.all.add(l.withSeq(j.Seq), ref)
+	in.byTenant.add(l.withTenant(tenant, j.Seq), ref)
+	in.counts.Charge(l.tenants.Name(tenant), 1, j.bytes())
 }
 
-// recordBytes estimates a record with its indexes, for the engine's memory account.
-const recordBytes = 304
-
-func (j *Job) bytes() int64 {
-	return recordBytes + occupancy.TextBytes(j.Tenant, j.Key, j.Category, j.WorkerID, j.FailureCode, j.EarlierCode)
+// remove deletes a record, and returns the lane that had it.
+func (l *Log) remove(ref slab.Ref) *lane {
+	j, texts := l.unpack(ref)
+	in := l.laneNamed(j.Lane)
+	l.byKey.remove(l.withKey(j.Key, j.Tenant))
+	in.all.remove(l.withSeq(j.Seq))
+	in.byTenant.remove(l.withTenant(l.record(ref).tenant(), j.Seq))
+	in.counts.Charge(j.Tenant, -1, j.bytes())
+	l.records.Remove(ref)
+	l.tenants.Charge(j.Tenant, -j.packedBytes())
+	for _, number := range texts {
+		l.texts.release(number)
+	}
+	return in
 }
 
 // Bytes returns the size of an owner's records. It also works on a disabled log.
 func (l *Log) Bytes(of occupancy.Owner) (bytes int64) {
-	for _, in := range l.lanes {
-		bytes += in.counts.Size(of).Bytes
+	if !l.packed {
+		for _, in := range l.lanes {
+			bytes += in.counts.Size(of).Bytes
+		}
+		return bytes
 	}
-	return bytes
+	for _, in := range l.lanes {
+		bytes += in.counts.Overhead(of)
+	}
+	if of.All {
+		bytes += l.texts.bytes
+	}
+	return bytes + l.tenants.Bytes(of)
 }
 
-func (l *Log) tooOld(r *record, now logtime.Instant) bool { return now.Sub(r.At) >= l.policy.MaxAge }
+func (l *Log) tooOld(ref slab.Ref, now logtime.Instant) bool {
+	return now.Sub(l.record(ref).at()) >= l.policy.MaxAge
+}
 
 // Trim drops up to budget records that are too old or too many, and returns the unused budget.
 func (l *Log) Trim(now logtime.Instant, budget int) int {
 	for _, in := range l.lanes {
 		for ; budget > 0; budget-- {
-			if oldest, ok := in.all.Max(); ok && l.tooOld(oldest.record, now) {
-				l.remove(oldest.record)
+			if oldest := in.all.First(); oldest != 0 && l.tooOld(oldest, now) {
+				l.remove(oldest)
 			} else if int64(in.all.Len()) > l.policy.MaxCount {
-				l.remove(in.nextToEvict())
+				l.remove(l.nextToEvict(in))
 			} else {
 				break
 			}
@@ -179,13 +213,14 @@ func (l *Log) Trim(now logtime.Instant, budget int) int {
 
 // DeletedBy counts the records that the next policy would delete at once. It visits at most limit records.
 func (l *Log) DeletedBy(next policy.FinishedJobs, now logtime.Instant, limit int) (total int) {
+	next = next.WithDefaults(l.packed)
 	for _, in := range l.lanes {
 		n := 0
 		switch {
 		case !next.Enabled:
 			n = in.all.Len()
 		case next.MaxAge < l.policy.MaxAge:
-			n = in.countOlder(next.MaxAge, now, limit)
+			n = l.countOlder(in, next.MaxAge, now, limit)
 			limit -= n
 		}
 		if next.MaxCount < l.policy.MaxCount {
@@ -196,53 +231,19 @@ func (l *Log) DeletedBy(next policy.FinishedJobs, now logtime.Instant, limit int
 	return total
 }
 
-// Filter selects records. Its zero fields select all.
-type Filter struct {
-	Tenant, Key string
-	// Before is the Seq of the last record of the previous page.
-	Before uint64
-}
-
-// List returns up to limit records, newest first. A search for a key alone reads every record, because it is too rare to
-// pay for an index. A tenant's page walks the earlier pages again in each lane that lacks the record at Before.
-func (l *Log) List(f Filter, limit int, now logtime.Instant) (jobs []*Job) {
-	from, end := item{seq: cmp.Or(f.Before, math.MaxUint64)}, limit
-	visit := func(r *record) bool {
-		if len(jobs) == end || l.tooOld(r, now) {
-			return false
-		}
-		if r.Seq < from.seq && (f.Key == "" || r.Key == f.Key) {
-			jobs = append(jobs, &r.Job)
-		}
-		return true
-	}
-	if f.Tenant != "" && f.Key != "" {
-		if r := l.byID.Get(jobID{f.Tenant, f.Key}); r != nil {
-			visit(r)
-		}
-		return jobs
-	}
-	for _, in := range l.lanes {
-		end = len(jobs) + limit // any one lane may have the whole page
-		if f.Tenant == "" {
-			collection.Ascend(in.all, from, func(it item) bool { return visit(it.record) })
-		} else {
-			last, _ := in.all.Get(from)
-			in.byTenant.scan(f.Tenant, last.record, visit)
-		}
-	}
-	slices.SortFunc(jobs, func(a, b *Job) int { return cmp.Compare(b.Seq, a.Seq) })
-	return jobs[:min(limit, len(jobs))]
-}
-
 // Snapshot is an immutable copy of a log, which any goroutine may read.
-type Snapshot struct{ lanes []collection.Tree[item] }
+type Snapshot struct {
+	records slab.Heap
+	tenants occupancy.Names
+	texts   slab.Shared[string]
+	lanes   []slab.Index
+}
 
 // Snapshot returns a point-in-time view of the log, without copying any record.
 func (l *Log) Snapshot() *Snapshot {
-	s := &Snapshot{}
+	s := &Snapshot{records: l.records.Snapshot(), tenants: l.tenants.Snapshot(), texts: l.texts.Snapshot()}
 	for _, in := range l.lanes {
-		s.lanes = append(s.lanes, collection.Clone(in.all))
+		s.lanes = append(s.lanes, in.all.Snapshot())
 	}
 	return s
 }
@@ -256,26 +257,29 @@ func (s *Snapshot) Len() (n int) {
 }
 
 // Jobs yields the records by lane, and each lane's newest first.
-func (s *Snapshot) Jobs() iter.Seq[*Job] {
-	return func(yield func(*Job) bool) {
+func (s *Snapshot) Jobs() iter.Seq[Job] {
+	return func(yield func(Job) bool) {
 		for _, jobs := range s.lanes {
-			more := true
-			collection.Scan(jobs, func(it item) bool {
-				more = yield(&it.Job)
-				return more
-			})
-			if !more {
-				return
+			var end slab.Cursor
+			jobs.Seek(&end, func(slab.Ref) int { return -1 })
+			for ref := range jobs.Before(end) {
+				if j, _ := record(s.records.At(ref)).unpack(&s.tenants, &s.texts); !yield(j) {
+					return
+				}
 			}
 		}
 	}
 }
 
-// Restore adds a record of a snapshot. Call it in the order of Snapshot.Jobs.
+// Restore adds a record of a snapshot. It is fastest in the order of Snapshot.Jobs.
 func (l *Log) Restore(j Job) error {
 	if !l.Enabled() {
 		return errors.New("the policy keeps no finished jobs")
 	}
-	l.insert(l.laneNamed(j.Lane), j)
+	in := l.laneNamed(j.Lane)
+	if l.byKey.Seek(&l.byKey.added, l.withKey(j.Key, j.Tenant)) != 0 || in.all.Seek(&in.all.added, l.withSeq(j.Seq)) != 0 {
+		return errors.New("two finished jobs have the same key or number")
+	}
+	l.insert(in, &j)
 	return nil
 }

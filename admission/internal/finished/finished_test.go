@@ -65,7 +65,7 @@ func TestEveryPageAgreesWithAPlainList(t *testing.T) {
 				log = Log{}
 				log.Configure(cfg)
 				for j := range snapshot.Jobs() {
-					if err := log.Restore(*j); err != nil {
+					if err := log.Restore(j); err != nil {
 						t.Fatal(err)
 					}
 				}

@@ -1,57 +1,91 @@
 package finished
 
 import (
+	"cmp"
+	"strings"
 	"time"
 
-	"github.com/admitd/admit/admission/internal/collection"
 	"github.com/admitd/admit/admission/internal/logtime"
 	"github.com/admitd/admit/admission/internal/occupancy"
+	"github.com/admitd/admit/admission/internal/slab"
 )
 
 // lane indexes the records of the jobs that ended in one lane.
 type lane struct {
 	name string
-	// all has the newest first.
-	all        collection.Tree[item]
-	lastInsert collection.Hint
-	byTenant   tenantIndex
-	counts     occupancy.Ranking
+	// all has the oldest first. byTenant has each tenant's together, in the same order.
+	all, byTenant index
+	// counts has the bytes that are charged below feature level 11.
+	counts occupancy.Ranking
 }
 
-// item repeats a record's Seq, so that a search reads no record.
-type item struct {
-	seq uint64
-	*record
+// index remembers where it was last changed, because a campaign's next record often comes or goes beside its last.
+type index struct {
+	slab.Index
+	added, removed slab.Cursor
 }
 
-func newer(a, b item) bool { return a.seq > b.seq }
+func (x *index) add(key slab.Key, ref slab.Ref) { x.Add(&x.added, key, ref) }
+func (x *index) remove(key slab.Key)            { x.Remove(&x.removed, key) }
 
-func (in *lane) add(r *record) {
-	in.all.SetHint(item{r.Seq, r}, &in.lastInsert)
-	in.byTenant.add(r)
-	in.counts.Charge(r.Tenant, 1, r.bytes())
+// seek returns the place of a key, and the record that has it or 0. It changes nothing, so readers may call it.
+func (x *index) seek(key slab.Key) (slab.Cursor, slab.Ref) {
+	c := x.removed
+	ref := x.Seek(&c, key)
+	return c, ref
 }
 
-func (in *lane) remove(r *record) {
-	in.all.Delete(item{seq: r.Seq})
-	in.byTenant.remove(r)
-	in.counts.Charge(r.Tenant, -1, r.bytes())
+// atOrAfter returns the first record that is not before the key, or 0.
+func (x *index) atOrAfter(key slab.Key) slab.Ref {
+	c, _ := x.seek(key)
+	return x.At(c)
+}
+
+// withSeq is the order of lane.all.
+func (l *Log) withSeq(seq uint64) slab.Key {
+	return func(ref slab.Ref) int { return cmp.Compare(l.record(ref).seq(), seq) }
+}
+
+// withTenant is the order of lane.byTenant. No scan goes on to the next tenant, so their numbers affect no result.
+func (l *Log) withTenant(tenant uint32, seq uint64) slab.Key {
+	return func(ref slab.Ref) int {
+		_, its, rest := l.record(ref).name()
+		return cmp.Or(cmp.Compare(its, tenant), cmp.Compare(rest.Uvarint(), seq))
+	}
+}
+
+// withKey is the order of Log.byKey. The key comes first, so that a search of all tenants finds its records together.
+func (l *Log) withKey(key, tenant string) slab.Key {
+	return func(ref slab.Ref) int {
+		its, number, _ := l.record(ref).name()
+		if order := slab.CompareText(its, key); order != 0 {
+			return order
+		}
+		return strings.Compare(l.tenants.Name(number), tenant)
+	}
+}
+
+// oldestOf returns the oldest record of a tenant that has any in the lane.
+func (l *Log) oldestOf(in *lane, tenant string) slab.Ref {
+	return in.byTenant.atOrAfter(l.withTenant(l.tenants.Number(tenant), 0))
 }
 
 // nextToEvict returns the oldest record of a tenant that has the most. The lane must not be empty.
-func (in *lane) nextToEvict() *record {
-	oldest, _ := in.all.Max()
-	if tenant, most := in.counts.Largest(); in.counts.Held(oldest.Tenant) < most {
-		return in.byTenant.oldest.Get(tenant)
+func (l *Log) nextToEvict(in *lane) slab.Ref {
+	oldest := in.all.First()
+	if tenant, most := in.counts.Largest(); in.counts.Held(l.tenantOf(oldest)) < most {
+		return l.oldestOf(in, tenant)
 	}
-	return oldest.record
+	return oldest
 }
 
 // countOlder counts up to limit records of at least that age.
-func (in *lane) countOlder(age time.Duration, now logtime.Instant, limit int) (n int) {
-	j, ok := in.all.Max()
-	for ; ok && n < limit && now.Sub(j.At) >= age; n++ {
-		j, ok = collection.AtOrBefore(in.all, item{seq: j.seq + 1})
+func (l *Log) countOlder(in *lane, age time.Duration, now logtime.Instant, limit int) (n int) {
+	for ref := range in.all.From(slab.Cursor{}) {
+		if n >= limit || now.Sub(l.record(ref).at()) < age {
+			break
+		}
+		n++
 	}
 	return n
 }

@@ -10,7 +10,8 @@ import (
 const defaultLane = "default"
 
 // WithDefaults returns a copy of the pool with defaults filled in, except in tenants' settings, Envoy settings,
-// buckets' time zones, lanes' Retry and Retry.MaxAttempts, which depends on the job.
+// buckets' time zones, lanes' Retry, Retry.MaxAttempts, which depends on the job, and FinishedJobs, which depends on the
+// feature level.
 func WithDefaults(pool *Pool) *Pool {
 	p := *pool
 	p.PermitTTL = cmp.Or(p.PermitTTL, 30*time.Second)
@@ -19,7 +20,7 @@ func WithDefaults(pool *Pool) *Pool {
 	p.DoneRetention = cmp.Or(p.DoneRetention, 24*time.Hour)
 	p.DeadRetention = cmp.Or(p.DeadRetention, 7*24*time.Hour)
 	p.Retry, p.Limits, p.Events = p.Retry.withDefaults(), p.Limits.WithDefaults(0), p.Events.WithDefaults()
-	p.Usage, p.FinishedJobs = p.Usage.WithDefaults(), p.FinishedJobs.WithDefaults()
+	p.Usage = p.Usage.WithDefaults()
 	p.Buckets, p.Lanes, p.Cadences = slices.Clone(p.Buckets), slices.Clone(Lanes(pool)), slices.Clone(p.Cadences)
 	for i, b := range p.Buckets {
 		if b.Share.Max > 0 {

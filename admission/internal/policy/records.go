@@ -59,8 +59,12 @@ func (u Usage) Calendar() Calendar {
 	return Calendar{WindowDay, u.WithDefaults().TimeZone}
 }
 
-// WithDefaults returns the limits in force.
-func (f FinishedJobs) WithDefaults() FinishedJobs {
+// WithDefaults returns the limits in force. packed means that records are charged by their packed size, as they are from
+// feature level 11.
+func (f FinishedJobs) WithDefaults(packed bool) FinishedJobs {
+	if packed {
+		f.MaxCount = cmp.Or(f.MaxCount, maxFinished)
+	}
 	return FinishedJobs{f.Enabled, cmp.Or(f.MaxCount, 100_000), cmp.Or(f.MaxAge, 7*day)}
 }
 

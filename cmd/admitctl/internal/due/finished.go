@@ -23,8 +23,8 @@ func (a *app) dueFinishedCommand() *cobra.Command {
 		Use:   "finished POOL",
 		Short: "Show how recent jobs ended",
 		Long: `List the jobs that are done, dead or cancelled, newest first. A key has one
-record, of its latest job. Each lane keeps 10,000, unless the pool sets
-"finished_jobs".
+record, of its latest job. Each lane keeps a million while memory allows, unless
+the pool sets "finished_jobs".
 
 WAITED is the time from when the job was first due until its last attempt began.
 THROTTLED counts its 429s. FAILURE-CODE is that of its last failed attempt.`,

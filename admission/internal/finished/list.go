@@ -1,0 +1,105 @@
+package finished
+
+import (
+	"cmp"
+	"iter"
+	"math"
+	"slices"
+
+	"github.com/admitd/admit/admission/internal/logtime"
+	"github.com/admitd/admit/admission/internal/slab"
+)
+
+// Filter selects records. Its zero fields select all.
+type Filter struct {
+	Tenant, Key string
+	// Before is the Seq of the last record of the previous page.
+	Before uint64
+}
+
+// List returns up to limit records, newest first. It unpacks only those.
+func (l *Log) List(f Filter, limit int, now logtime.Instant) (jobs []*Job) {
+	before, newest := cmp.Or(f.Before, math.MaxUint64), page{limit: limit}
+	if f.Key != "" {
+		for ref := range l.ofKey(f.Key, f.Tenant) {
+			if seq := l.record(ref).seq(); seq < before && !l.tooOld(ref, now) {
+				newest.offer(seq, ref)
+			}
+		}
+	} else {
+		for _, in := range l.lanes {
+			l.offerLane(&newest, in, f.Tenant, before, now)
+		}
+	}
+	newest.cut()
+	for _, found := range newest.items {
+		j, _ := l.unpack(found.ref)
+		jobs = append(jobs, &j)
+	}
+	return jobs
+}
+
+// ofKey yields the tenant's record of a key, or every tenant's if the name is empty.
+func (l *Log) ofKey(key, tenant string) iter.Seq[slab.Ref] {
+	return func(yield func(slab.Ref) bool) {
+		first, exact := l.byKey.seek(l.withKey(key, tenant))
+		if tenant != "" {
+			if exact != 0 {
+				yield(exact)
+			}
+			return
+		}
+		for ref := range l.byKey.From(first) {
+			if its, _, _ := l.record(ref).name(); string(its) != key || !yield(ref) {
+				return
+			}
+		}
+	}
+}
+
+// offerLane offers a whole page of a lane's records, because any one lane may have all the newest.
+func (l *Log) offerLane(to *page, in *lane, tenant string, before uint64, now logtime.Instant) {
+	x, key, number := &in.all, l.withSeq(before), l.tenants.Number(tenant)
+	if tenant != "" {
+		x, key = &in.byTenant, l.withTenant(number, before)
+	}
+	end, _ := x.seek(key)
+	offered := 0
+	for ref := range x.Before(end) {
+		if offered == to.limit || l.tooOld(ref, now) || tenant != "" && l.record(ref).tenant() != number {
+			return
+		}
+		to.offer(l.record(ref).seq(), ref)
+		offered++
+	}
+}
+
+// page keeps the newest of the records that it is offered.
+type page struct {
+	limit int
+	items []pageItem
+	// floor is the Seq below which no record can get into the page any more.
+	floor uint64
+}
+
+type pageItem struct {
+	seq uint64
+	ref slab.Ref
+}
+
+func (p *page) offer(seq uint64, ref slab.Ref) {
+	if seq < p.floor {
+		return
+	}
+	if p.items = append(p.items, pageItem{seq, ref}); len(p.items) > 2*p.limit {
+		p.cut()
+	}
+}
+
+// cut sorts the items, and drops those beyond the limit.
+func (p *page) cut() {
+	slices.SortFunc(p.items, func(a, b pageItem) int { return cmp.Compare(b.seq, a.seq) })
+	if len(p.items) > p.limit {
+		p.items, p.floor = p.items[:p.limit], p.items[p.limit].seq
+	}
+}
