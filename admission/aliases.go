@@ -224,4 +224,6 @@ type (
 	FinishedOutcome = finished.Outcome
 	// FinishedFilter selects records.
 	FinishedFilter = finished.Filter
+	// FinishedHorizon says how far back a tenant's records go in one lane.
+	FinishedHorizon = finished.Horizon
 )

@@ -59,7 +59,11 @@ func (s *State) runKeyNow(p *pool, tenant, key string) *RunNowResult {
 	e := s.due.job(p.tenant(tenant), key)
 	switch {
 	case e == nil:
-		return &RunNowResult{Err: jobNotFound(p.name, tenant, key)}
+		err := jobNotFound(p.name, tenant, key)
+		if s.featureLevel.has(unhashedMessages) {
+			err.Message = s.jobGone(p.name, tenant, key).Message // its Meta would change the digest
+		}
+		return &RunNowResult{Err: err}
 	case e.state == jobDead:
 		err := jobNotFound(p.name, tenant, key)
 		err.Message = "the job is a dead letter; redrive it, or schedule it again"

@@ -1,6 +1,9 @@
 package admission
 
 import (
+	"strings"
+	"time"
+
 	"github.com/admitd/admit/admission/internal/finished"
 	"github.com/admitd/admit/admission/internal/policy"
 )
@@ -63,15 +66,37 @@ func (s *State) recordCancelled(e *dueJob) {
 	}
 }
 
-// jobGone returns the jobNotFound error. If the job is among the finished jobs, it adds how the job ended.
+// jobGone returns the jobNotFound error. If the job is among the finished jobs, it adds how the job ended. Otherwise it says
+// how far back those go, but only in the message, because the digest of a result covers Meta.
 func (s *State) jobGone(pool, tenant, key string) *Error {
 	err := jobNotFound(pool, tenant, key)
 	if page, _ := s.ListFinished(s.t, pool, FinishedFilter{Tenant: tenant, Key: key}, 1); len(page.Jobs) > 0 {
 		outcome := page.Jobs[0].Outcome.String()
 		err.Message = "the job has ended as " + outcome + "; see admitctl due finished"
 		err.Meta = append(err.Meta, "outcome", outcome)
+	} else {
+		err.Message += "; " + page.reach()
 	}
 	return err
+}
+
+// reach says how far back the tenant's records go.
+func (page *FinishedPage) reach() string {
+	switch {
+	case !page.Recorded:
+		return "the pool keeps no record of finished jobs"
+	case len(page.Horizons) == 0:
+		return "the tenant has no record of any finished job, so this one may have ended and been forgotten"
+	}
+	var lanes []string
+	for _, h := range page.Horizons {
+		text := time.Unix(0, int64(h.Since)).UTC().Format(time.RFC3339)
+		if h.Lane != "" {
+			text += " in lane " + h.Lane
+		}
+		lanes = append(lanes, text)
+	}
+	return "the tenant's records of finished jobs go back to " + strings.Join(lanes, " and ") + ", so it may have ended earlier or in another lane"
 }
 
 // laneRank returns the rank of the lane with that name. A lane that the policy no longer has ranks last.
@@ -89,6 +114,8 @@ type FinishedPage struct {
 	Recorded bool
 	// JobURL is the pool's template, or empty.
 	JobURL string
+	// Horizons is set if the filter names a tenant and a key, and there is no such record.
+	Horizons []FinishedHorizon
 }
 
 // ListFinished returns up to limit finished jobs, newest first.
@@ -100,6 +127,9 @@ func (s *State) ListFinished(at Instant, pool string, f FinishedFilter, limit in
 	page := FinishedPage{Recorded: p.finished.Enabled(), JobURL: s.effectivePolicy(p).JobURL}
 	if page.Recorded {
 		page.Jobs = p.finished.List(f, limit, max(at, s.t))
+		if len(page.Jobs) == 0 && f.Tenant != "" && f.Key != "" {
+			page.Horizons = p.finished.Horizons(f.Tenant, max(at, s.t))
+		}
 	}
 	return page, nil
 }

@@ -53,6 +53,55 @@ func TestAFloodOfJobsEvictsOnlyItsOwnRecords(t *testing.T) {
 	want(t, "records", s.finishedJobs(FinishedFilter{}), "flood/20 DONE 1 ;flood/19 DONE 1 ;quiet/0 DONE 1 ;")
 }
 
+func TestAMissingJobSaysHowFarBackItsTenantsRecordsGo(t *testing.T) {
+	p := recording(3)
+	p.FinishedJobs.MaxAge = time.Hour
+	s := tell(t, p)
+	for i, job := range [][2]string{{"a", "code"}, {"quiet", "news"}, {"a", "news"}, {"a", "news"}, {"a", "news"}} {
+		s.plan(JobSpec{Tenant: job[0], Category: job[1], Key: fmt.Sprint(i)})
+		s.do(Unschedule{Pool: "p", Tenant: job[0], Key: fmt.Sprint(i)})
+		s.wait(time.Minute)
+	}
+	horizons := func(tenant string, later time.Duration) string {
+		page, _ := restored(s, s.State).ListFinished(s.t.Add(later), "p", FinishedFilter{Tenant: tenant, Key: "2"}, 1)
+		var text string
+		for _, h := range page.Horizons {
+			text += fmt.Sprint(h.Lane, " ", h.Since.Sub(birth), ";")
+		}
+		return text
+	}
+	want(t, "the tenant that lost a record", horizons("a", 0), "bulk 3m0s;urgent 0s;")
+	want(t, "a smaller tenant", horizons("quiet", 0), "bulk 1m0s;")
+	want(t, "a tenant without records", horizons("other", 0), "")
+	want(t, "before expired records are dropped", horizons("a", 58*time.Minute), "bulk 4m0s;")
+
+	since := time.Unix(0, int64(birth.Add(time.Minute))).UTC().Format(time.RFC3339)
+	_, notFound := s.GetJob("p", "quiet", "2")
+	for _, err := range []*Error{notFound, s.do(&RunNow{Pool: "p", Tenant: "quiet", Key: "2"})[0].(*RunNowResult).Err} {
+		want(t, "message", err.Message, "there is no such entry; the tenant's records of finished jobs go back to "+since+" in lane bulk, so it may have ended earlier or in another lane")
+		want(t, "what the digest covers", fmt.Sprint(err.Meta), "[pool p tenant quiet key 2]")
+	}
+}
+
+func TestAnUpgradeChargesReceiptsAndRecordsAsPacked(t *testing.T) {
+	s := tellAt(t, Level10, recording(0))
+	const jobs = 200
+	for i := range jobs {
+		s.plan(JobSpec{Tenant: "acme", Key: fmt.Sprintf("june/%07d", i), Dedupe: true})
+		s.release(s.poll(1)[0].Permit.Token)
+	}
+	check := func(level string, receipt, record int64) {
+		for _, state := range []*State{s.State, restored(t, s.State)} {
+			all := state.pools.byName("p").allRows()
+			want(t, "a receipt at "+level, all.jobKeyBytes(true)/jobs, receipt)
+			want(t, "a record at "+level, all.bytes(finishedTable)/jobs, record)
+		}
+	}
+	check("level 10", 128, 336)
+	s.do(Upgrade{Level: Level11})
+	check("level 11", 48, 82)
+}
+
 func TestJobURLsAreChecked(t *testing.T) {
 	for template, valid := range map[string]bool{
 		"https://logs.example/{pool}?q={tenant}+{key}": true, "http://logs:3000#{key}": true,

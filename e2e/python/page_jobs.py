@@ -329,6 +329,7 @@ def redrives_one_page(page: Page) -> None:
 def finds_a_finished_job(page: Page) -> None:
     page.goto(url + "#jobs/job?tenant=billing&key=invoice%2B7")
     expect(page.locator(".status")).to_contain_text("has no job with this key")
+    expect(page.locator(".status")).to_contain_text("may have ended")
     token = api.start("billing", "invoice+7", MARKUP)
     page.goto(url + "#jobs/running?tenant=billing")
     expect(page.locator("[data-label='running for']")).to_have_text(re.compile(r"^[\d.]+ m?s$"))

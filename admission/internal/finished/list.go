@@ -74,6 +74,32 @@ func (l *Log) offerLane(to *page, in *lane, tenant string, before uint64, now lo
 	}
 }
 
+// Horizon says how far back a tenant's records go in one lane.
+type Horizon struct {
+	Lane string
+	// Since is when the job of the oldest record ended. No later record has been dropped, except for one of the same key.
+	Since logtime.Wall
+}
+
+// Horizons returns one for each lane that has a record of the tenant, by name. One time for all lanes could mislead:
+// each evicts by itself, and Evict empties a tenant's lowest lane before it touches the next.
+func (l *Log) Horizons(tenant string, now logtime.Instant) (all []Horizon) {
+	number := l.tenants.Number(tenant)
+	for _, in := range l.lanes {
+		oldest := in.byTenant.atOrAfter(func(ref slab.Ref) int {
+			if its := l.record(ref).tenant(); its < number || its == number && l.tooOld(ref, now) {
+				return -1
+			}
+			return 1
+		})
+		if oldest != 0 && l.record(oldest).tenant() == number {
+			j, _ := l.unpack(oldest)
+			all = append(all, Horizon{in.name, j.FinishedAt})
+		}
+	}
+	return all
+}
+
 // page keeps the newest of the records that it is offered.
 type page struct {
 	limit int

@@ -127,6 +127,21 @@ func liveHeap() int64 {
 	return int64(m.HeapAlloc)
 }
 
+func TestTheDefaultSizeFollowsTheCharges(t *testing.T) {
+	const earlierDefault = 100_000
+	l := new(Log)
+	l.Configure(policy.FinishedJobs{Enabled: true})
+	for i := range earlierDefault + 20 {
+		if i == earlierDefault+10 {
+			l.ChargePacked(true)
+		}
+		l.Add(email(i))
+	}
+	if got := l.RecordsOf("acme"); got != earlierDefault+10 {
+		t.Errorf("%d records, want the earlier default and the 10 that came after the upgrade", got)
+	}
+}
+
 func TestRecordsAreChargedWhatTheyTake(t *testing.T) {
 	const n = 30_000
 	for _, c := range []struct {

@@ -39,6 +39,8 @@ def test_states_of_a_key_that_runs_twice(client):
     assert seen == [admit.Job("RUNNING", 1, name)]
     done = client.wait_for_job("jobs", "acme", "a")
     assert (done.state, done.attempts, done.worker_id, bool(done.finished_at)) == ("DONE", 1, name, True)
+    assert list(client.job("jobs", "acme", "forgotten").records_since.values()) == [done.finished_at]
+    assert client.job("jobs", "other", "forgotten").records_since == {}
 
     client.schedule("jobs", "acme", "a", due_in=3600)
     assert client.job("jobs", "acme", "a").due_at > done.finished_at

@@ -36,6 +36,8 @@ export interface Job {
   throttles?: number;
   /** Like `failureCode`, but kept if the job then ends as DONE or CANCELLED. */
   lastFailureCode?: string;
+  /** If it is UNKNOWN, how far back the tenant's records go, in each lane that has any. The job may have ended earlier, or in another lane. */
+  recordsSince?: Record<string, Date>;
 }
 
 /**
@@ -65,9 +67,9 @@ export async function getJob(cluster: Cluster, pool: string, id: JobId, signal?:
   } catch (error) {
     if (!(error instanceof RpcError && error.reason === 'ENTRY_NOT_FOUND')) throw error;
   }
-  const [{ jobs }] = await cluster.call('ListFinished', { pool, ...id }, { signal });
+  const [{ jobs, horizons }] = await cluster.call('ListFinished', { pool, ...id }, { signal });
   const record = jobs.at(0);
-  const job = dead ?? (record ? fromRecord(record) : { ...unknown });
+  const job = dead ?? (record ? fromRecord(record) : { ...unknown, recordsSince: Object.fromEntries(horizons.map((h) => [h.lane, h.since!])) });
   if (record?.waitedMs === undefined || record.outcome !== job.state) return job;
   return { ...job, waitedMs: record.waitedMs, throttles: record.throttles, lastFailureCode: record.lastFailureCode };
 }

@@ -27,6 +27,7 @@ test('the states of a key that runs twice', async () => {
   assert.deepEqual(running, { state: 'RUNNING', attempts: 1, workerId: name, failureCode: '', stoppedBy: '', dueAt: null, finishedAt: null });
   const done = await ended;
   assert.deepEqual([done.state, done.attempts, done.workerId], ['DONE', 1, name]);
+  assert.deepEqual((await client.job('jobs', { ...id, key: 'forgotten' })).recordsSince, { default: done.finishedAt });
 
   await client.schedule('jobs', { ...id, dueInMs: 3_600_000 });
   assert((await client.job('jobs', id)).dueAt > done.finishedAt);

@@ -9,6 +9,11 @@ import { jobLink, text, time } from "./rows.js";
 export const readFinished = (request) => read("DueWorkService/ListFinished", request);
 export const notRecorded = () => ["To keep finished jobs, apply the policy again, without ", h("code", {}, "finished_jobs: {max_count: 0}"), "."];
 
+// reach says how far back a tenant's records go, so that a missing record is not taken for a job that never ran.
+export const reach = ({ horizons = [] }) => horizons.length === 0 ? "The tenant has no record of any finished job, so this one may have ended and been forgotten. "
+  : ["The tenant's records of finished jobs go back to ", horizons.map(({ lane, since }, i) => [i > 0 && " and ", time(since), lane && [" in lane ", text(lane)]]),
+    ", so it may have ended earlier or in another lane. "];
+
 // The URL is safe to link to, because the policy allows only http and https URLs.
 export const logsLink = (url) => url && h("a", { class: "link", href: url, target: "_blank", rel: "noopener noreferrer" }, "Logs");
 

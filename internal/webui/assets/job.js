@@ -8,7 +8,7 @@ import { inPool } from "./route.js";
 import { tenantLink } from "./shares.js";
 import { ahead, limitTable, owed } from "./limits.js";
 import { cancelButton, pauseButton, revokeWorkerButton, runNowButton } from "./actions.js";
-import { delayFacts, finishedFacts, logsLink, notRecorded, outcomeTag, readFinished } from "./finished.js";
+import { delayFacts, finishedFacts, logsLink, notRecorded, outcomeTag, reach, readFinished } from "./finished.js";
 import { failureCode, jobButtons, jobLink, jobTable, outcome, stateOf, stateTag, text, time } from "./rows.js";
 import { lacksWorker } from "./workers.js";
 
@@ -38,7 +38,7 @@ export function jobView({ pool }, { route, found, unpolled }) {
     entry ? part("job", [title, stateTag(entry)], logsLink(url), h("p", { class: "status" }, status(why, entry, unpolled.get(pool))), throttled(entry), facts(entry, ended), buttons(pool, why, entry))
       : ended ? part("job", [title, outcomeTag(ended)], logsLink(url), finishedFacts(ended))
       : part("job", title, logsLink(url), h("p", { class: "status" }, "Tenant ", text(route.tenant), " has no job with this key",
-        recorded ? ", and none has finished recently. " : [". A job is removed when it finishes or is cancelled. ", notRecorded(), " "],
+        recorded ? [". ", reach(found.finished)] : [". A job is removed when it finishes or is cancelled. ", notRecorded(), " "],
         h("a", { class: "link", href: inPool("search", { key: route.key }) }, "Search all tenants"))),
     entry && ended && stateOf(entry) !== "DEAD" && part("last-run", ["Previous run", outcomeTag(ended)], "", finishedFacts(ended)),
     entry && part("attempts", "Failed attempts", "the last 8 at most, oldest first", attempts(entry)),

@@ -6,7 +6,7 @@ import { h, part } from "./dom.js";
 import { clock } from "./words.js";
 import { go, here, inPool } from "./route.js";
 import { redriveAllButtons } from "./actions.js";
-import { finishedTable, notRecorded, readFinished } from "./finished.js";
+import { finishedTable, notRecorded, reach, readFinished } from "./finished.js";
 import { groupTable, readGroups } from "./groups.js";
 import { jobTable, permitTable } from "./rows.js";
 import { planNames } from "./settings.js";
@@ -50,7 +50,8 @@ export const lists = new Map(Object.entries({
   finished: {
     title: "Finished jobs", order: "newest first", filters: ["job", "tenant"],
     read: (r) => readFinished({ pool: r.pool, tenant: r.tenant, key: r.job, page_size, page_token: r.page }),
-    table: (_, title, found, none) => found.recorded ? finishedTable(title, found.jobs ?? [], none) : h("p", { class: "none" }, notRecorded()),
+    table: (_, title, found, none, route) => !found.recorded ? h("p", { class: "none" }, notRecorded())
+      : [finishedTable(title, found.jobs ?? [], none), route.tenant && route.job && !found.jobs?.length && h("p", { class: "note" }, reach(found))],
   },
   groups: {
     title: "Groups", order: "by name", filters: ["tenant", "group"], read: (r) => readGroups(r, page_size),
@@ -67,9 +68,11 @@ export const lists = new Map(Object.entries({
   },
   search: {
     title: "Jobs", order: "exact matches first", filters: ["key", "tenant"], read: searchScope,
-    table: (pool, title, found, none) => [
+    table: (pool, title, found, none, route) => [
       (found.entries.length > 0 || found.finished.length === 0) && jobTable(pool, title, ["key", "state", "tenant", "lane", "due", "attempts", "failure code"], found.entries, none),
       found.finished.length > 0 && [h("h4", {}, "Finished"), finishedTable("Finished jobs", found.finished)],
+      found.entries.length + found.finished.length === 0 && found.records?.recorded && h("p", { class: "note" },
+        route.tenant ? reach(found.records) : "The job may have ended and been forgotten. Name its tenant to see how far back the records go."),
     ],
   },
 }));
@@ -81,9 +84,9 @@ async function search({ pool, tenant, key }) {
   const entriesOf = (pages) => pages.flatMap((p) => p.entries ?? []);
   const pages = await find(), more = pages.some((p) => p.next_page_token);
   const exact = entriesOf(more && key ? await find(true) : pages).filter((e) => e.key === key);
-  const ended = key && (await readFinished({ pool, tenant, key })).jobs || [];
+  const records = key ? await readFinished({ pool, tenant, key }) : {}, ended = records.jobs ?? [];
   const finished = ended.filter((j) => !exact.some((e) => e.tenant === j.tenant));
-  return { entries: [...exact, ...entriesOf(pages).filter((e) => e.key !== key)], more, finished };
+  return { entries: [...exact, ...entriesOf(pages).filter((e) => e.key !== key)], more, finished, records };
 }
 
 // searchScope searches each of the user's tenants, if the route names none. `tenant` is the first that has more matches.
@@ -93,7 +96,7 @@ async function searchScope(route, wanted) {
     if (wanted()) results.push({ ...await search({ ...route, tenant }), tenant });
   }
   const entries = results.flatMap((r) => r.entries).sort((a, b) => (b.key === route.key) - (a.key === route.key));
-  return { ...results.find((r) => r.more), entries, finished: results.flatMap((r) => r.finished) };
+  return { ...results.find((r) => r.more), entries, finished: results.flatMap((r) => r.finished), records: results[0]?.records };
 }
 
 export async function readList(route, _before, wanted) {

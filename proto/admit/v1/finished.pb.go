@@ -77,7 +77,7 @@ func (x FinishedJob_Outcome) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use FinishedJob_Outcome.Descriptor instead.
 func (FinishedJob_Outcome) EnumDescriptor() ([]byte, []int) {
-	return file_admit_v1_finished_proto_rawDescGZIP(), []int{2, 0}
+	return file_admit_v1_finished_proto_rawDescGZIP(), []int{3, 0}
 }
 
 // ListFinishedRequest selects finished jobs.
@@ -185,7 +185,10 @@ type ListFinishedResponse struct {
 	// The log index that this response reflects.
 	LogIndex uint64 `protobuf:"varint,5,opt,name=log_index,json=logIndex,proto3" json:"log_index,omitempty"`
 	// With `stale`: time since the node last heard from the leader.
-	Age           *durationpb.Duration `protobuf:"bytes,6,opt,name=age,proto3" json:"age,omitempty"`
+	Age *durationpb.Duration `protobuf:"bytes,6,opt,name=age,proto3" json:"age,omitempty"`
+	// With a tenant and a key that have no record: how far back that tenant's records go, in each
+	// lane that has any. A job that ended earlier, or in another lane, may have been forgotten.
+	Horizons      []*RecordHorizon `protobuf:"bytes,7,rep,name=horizons,proto3" json:"horizons,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -262,6 +265,68 @@ func (x *ListFinishedResponse) GetAge() *durationpb.Duration {
 	return nil
 }
 
+func (x *ListFinishedResponse) GetHorizons() []*RecordHorizon {
+	if x != nil {
+		return x.Horizons
+	}
+	return nil
+}
+
+// RecordHorizon is how far back a tenant's records of finished jobs go in one lane.
+type RecordHorizon struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The lane in which the jobs ended. Empty for records from before feature level 10.
+	Lane string `protobuf:"bytes,1,opt,name=lane,proto3" json:"lane,omitempty"`
+	// When the job of the oldest record ended.
+	Since         *timestamppb.Timestamp `protobuf:"bytes,2,opt,name=since,proto3" json:"since,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *RecordHorizon) Reset() {
+	*x = RecordHorizon{}
+	mi := &file_admit_v1_finished_proto_msgTypes[2]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *RecordHorizon) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*RecordHorizon) ProtoMessage() {}
+
+func (x *RecordHorizon) ProtoReflect() protoreflect.Message {
+	mi := &file_admit_v1_finished_proto_msgTypes[2]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use RecordHorizon.ProtoReflect.Descriptor instead.
+func (*RecordHorizon) Descriptor() ([]byte, []int) {
+	return file_admit_v1_finished_proto_rawDescGZIP(), []int{2}
+}
+
+func (x *RecordHorizon) GetLane() string {
+	if x != nil {
+		return x.Lane
+	}
+	return ""
+}
+
+func (x *RecordHorizon) GetSince() *timestamppb.Timestamp {
+	if x != nil {
+		return x.Since
+	}
+	return nil
+}
+
 // FinishedJob is how a key's latest job, or a recurring job's latest occurrence, ended.
 type FinishedJob struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -301,7 +366,7 @@ type FinishedJob struct {
 
 func (x *FinishedJob) Reset() {
 	*x = FinishedJob{}
-	mi := &file_admit_v1_finished_proto_msgTypes[2]
+	mi := &file_admit_v1_finished_proto_msgTypes[3]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -313,7 +378,7 @@ func (x *FinishedJob) String() string {
 func (*FinishedJob) ProtoMessage() {}
 
 func (x *FinishedJob) ProtoReflect() protoreflect.Message {
-	mi := &file_admit_v1_finished_proto_msgTypes[2]
+	mi := &file_admit_v1_finished_proto_msgTypes[3]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -326,7 +391,7 @@ func (x *FinishedJob) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FinishedJob.ProtoReflect.Descriptor instead.
 func (*FinishedJob) Descriptor() ([]byte, []int) {
-	return file_admit_v1_finished_proto_rawDescGZIP(), []int{2}
+	return file_admit_v1_finished_proto_rawDescGZIP(), []int{3}
 }
 
 func (x *FinishedJob) GetTenant() string {
@@ -439,14 +504,18 @@ const file_admit_v1_finished_proto_rawDesc = "" +
 	"\tpage_size\x18\x04 \x01(\x05R\bpageSize\x12\x1d\n" +
 	"\n" +
 	"page_token\x18\x05 \x01(\tR\tpageToken\x12\x14\n" +
-	"\x05stale\x18\x06 \x01(\bR\x05stale\"\xe1\x01\n" +
+	"\x05stale\x18\x06 \x01(\bR\x05stale\"\x96\x02\n" +
 	"\x14ListFinishedResponse\x12)\n" +
 	"\x04jobs\x18\x01 \x03(\v2\x15.admit.v1.FinishedJobR\x04jobs\x12&\n" +
 	"\x0fnext_page_token\x18\x02 \x01(\tR\rnextPageToken\x12\x1a\n" +
 	"\brecorded\x18\x03 \x01(\bR\brecorded\x12\x10\n" +
 	"\x03url\x18\x04 \x01(\tR\x03url\x12\x1b\n" +
 	"\tlog_index\x18\x05 \x01(\x04R\blogIndex\x12+\n" +
-	"\x03age\x18\x06 \x01(\v2\x19.google.protobuf.DurationR\x03age\"\x81\x05\n" +
+	"\x03age\x18\x06 \x01(\v2\x19.google.protobuf.DurationR\x03age\x123\n" +
+	"\bhorizons\x18\a \x03(\v2\x17.admit.v1.RecordHorizonR\bhorizons\"U\n" +
+	"\rRecordHorizon\x12\x12\n" +
+	"\x04lane\x18\x01 \x01(\tR\x04lane\x120\n" +
+	"\x05since\x18\x02 \x01(\v2\x1a.google.protobuf.TimestampR\x05since\"\x81\x05\n" +
 	"\vFinishedJob\x12\x16\n" +
 	"\x06tenant\x18\x01 \x01(\tR\x06tenant\x12\x10\n" +
 	"\x03key\x18\x02 \x01(\tR\x03key\x12\x1a\n" +
@@ -484,28 +553,31 @@ func file_admit_v1_finished_proto_rawDescGZIP() []byte {
 }
 
 var file_admit_v1_finished_proto_enumTypes = make([]protoimpl.EnumInfo, 1)
-var file_admit_v1_finished_proto_msgTypes = make([]protoimpl.MessageInfo, 3)
+var file_admit_v1_finished_proto_msgTypes = make([]protoimpl.MessageInfo, 4)
 var file_admit_v1_finished_proto_goTypes = []any{
 	(FinishedJob_Outcome)(0),      // 0: admit.v1.FinishedJob.Outcome
 	(*ListFinishedRequest)(nil),   // 1: admit.v1.ListFinishedRequest
 	(*ListFinishedResponse)(nil),  // 2: admit.v1.ListFinishedResponse
-	(*FinishedJob)(nil),           // 3: admit.v1.FinishedJob
-	(*durationpb.Duration)(nil),   // 4: google.protobuf.Duration
-	(*timestamppb.Timestamp)(nil), // 5: google.protobuf.Timestamp
+	(*RecordHorizon)(nil),         // 3: admit.v1.RecordHorizon
+	(*FinishedJob)(nil),           // 4: admit.v1.FinishedJob
+	(*durationpb.Duration)(nil),   // 5: google.protobuf.Duration
+	(*timestamppb.Timestamp)(nil), // 6: google.protobuf.Timestamp
 }
 var file_admit_v1_finished_proto_depIdxs = []int32{
-	3, // 0: admit.v1.ListFinishedResponse.jobs:type_name -> admit.v1.FinishedJob
-	4, // 1: admit.v1.ListFinishedResponse.age:type_name -> google.protobuf.Duration
-	0, // 2: admit.v1.FinishedJob.outcome:type_name -> admit.v1.FinishedJob.Outcome
-	5, // 3: admit.v1.FinishedJob.due_at:type_name -> google.protobuf.Timestamp
-	5, // 4: admit.v1.FinishedJob.started_at:type_name -> google.protobuf.Timestamp
-	5, // 5: admit.v1.FinishedJob.finished_at:type_name -> google.protobuf.Timestamp
-	4, // 6: admit.v1.FinishedJob.waited:type_name -> google.protobuf.Duration
-	7, // [7:7] is the sub-list for method output_type
-	7, // [7:7] is the sub-list for method input_type
-	7, // [7:7] is the sub-list for extension type_name
-	7, // [7:7] is the sub-list for extension extendee
-	0, // [0:7] is the sub-list for field type_name
+	4, // 0: admit.v1.ListFinishedResponse.jobs:type_name -> admit.v1.FinishedJob
+	5, // 1: admit.v1.ListFinishedResponse.age:type_name -> google.protobuf.Duration
+	3, // 2: admit.v1.ListFinishedResponse.horizons:type_name -> admit.v1.RecordHorizon
+	6, // 3: admit.v1.RecordHorizon.since:type_name -> google.protobuf.Timestamp
+	0, // 4: admit.v1.FinishedJob.outcome:type_name -> admit.v1.FinishedJob.Outcome
+	6, // 5: admit.v1.FinishedJob.due_at:type_name -> google.protobuf.Timestamp
+	6, // 6: admit.v1.FinishedJob.started_at:type_name -> google.protobuf.Timestamp
+	6, // 7: admit.v1.FinishedJob.finished_at:type_name -> google.protobuf.Timestamp
+	5, // 8: admit.v1.FinishedJob.waited:type_name -> google.protobuf.Duration
+	9, // [9:9] is the sub-list for method output_type
+	9, // [9:9] is the sub-list for method input_type
+	9, // [9:9] is the sub-list for extension type_name
+	9, // [9:9] is the sub-list for extension extendee
+	0, // [0:9] is the sub-list for field type_name
 }
 
 func init() { file_admit_v1_finished_proto_init() }
@@ -519,7 +591,7 @@ func file_admit_v1_finished_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_admit_v1_finished_proto_rawDesc), len(file_admit_v1_finished_proto_rawDesc)),
 			NumEnums:      1,
-			NumMessages:   3,
+			NumMessages:   4,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

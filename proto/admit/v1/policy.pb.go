@@ -517,7 +517,7 @@ type Pool struct {
 	MaxHold *durationpb.Duration `protobuf:"bytes,19,opt,name=max_hold,json=maxHold,proto3" json:"max_hold,omitempty"`
 	// Keep a ledger of daily usage. Unset means none.
 	Usage *UsageLedger `protobuf:"bytes,20,opt,name=usage,proto3" json:"usage,omitempty"`
-	// The record of finished jobs. Unset keeps the last 10,000 of each lane, for up to 7 d.
+	// The record of finished jobs. Unset keeps the last 1,000,000 of each lane, for up to 7 d.
 	FinishedJobs *FinishedJobs `protobuf:"bytes,21,opt,name=finished_jobs,json=finishedJobs,proto3" json:"finished_jobs,omitempty"`
 	// Links a job to your logs: an http or https URL of up to 2000 bytes, with {pool}, {tenant} or
 	// {key} after the host.

@@ -123,7 +123,8 @@ func (x *UsageLedger) GetMetricsTenants() int64 {
 type FinishedJobs struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The most records of each lane, 1 to 1,000,000. Beyond it, the tenant with the most in that
-	// lane loses its oldest. 0 turns the record off. Defaults to 100,000 if the pool has `finished_jobs`.
+	// lane loses its oldest. 0 turns the record off. Defaults to 1,000,000, or 100,000 below feature
+	// level 11. Fewer are kept when memory is short.
 	MaxCount *int64 `protobuf:"varint,1,opt,name=max_count,json=maxCount,proto3,oneof" json:"max_count,omitempty"`
 	// How long a record is kept, 1 min to 366 d of cluster time. Defaults to 7 d.
 	MaxAge        *durationpb.Duration `protobuf:"bytes,2,opt,name=max_age,json=maxAge,proto3" json:"max_age,omitempty"`

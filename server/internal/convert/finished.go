@@ -48,6 +48,9 @@ func WriteFinished(l FinishedListing, page admission.FinishedPage) *admitv1.List
 	if l.Filter.Tenant != "" && l.Filter.Key != "" {
 		out.Url = link(l.Filter.Tenant, l.Filter.Key)
 	}
+	for _, h := range page.Horizons {
+		out.Horizons = append(out.Horizons, &admitv1.RecordHorizon{Lane: h.Lane, Since: writeWall(h.Since)})
+	}
 	if len(page.Jobs) > l.Size {
 		page.Jobs = page.Jobs[:l.Size]
 		out.NextPageToken = sealPage(finishedKind, l.scope(), binary.BigEndian.AppendUint64(nil, page.Jobs[l.Size-1].Seq))

@@ -2,7 +2,8 @@
 
 import math
 import time
-from dataclasses import dataclass, replace
+from collections.abc import Mapping
+from dataclasses import dataclass, field, replace
 from datetime import UTC, datetime
 from typing import Literal
 
@@ -44,6 +45,9 @@ class Job:
     waited: float | None = None
     throttles: int | None = None  #: Its 429s, which use no attempt.
     last_failure_code: str | None = None  #: Like `failure_code`, but kept if the job then ends as DONE or CANCELLED.
+    #: If it is UNKNOWN, how far back the tenant's records go, in each lane that has any. The job may have ended
+    #: earlier, or in another lane.
+    records_since: Mapping[str, datetime] | None = field(default=None, compare=False)
 
 
 async def get(rpc: Rpc, pool: str, tenant: str, key: str) -> Job:
@@ -53,6 +57,8 @@ async def get(rpc: Rpc, pool: str, tenant: str, key: str) -> Job:
     if entry and entry.state != entry_pb2.ENTRY_STATE_DEAD:
         return from_entry(entry)
     page, _ = await rpc.call(ListFinishedRequest(pool=pool, tenant=tenant, key=key))
+    if not entry and not page.jobs:
+        return Job("UNKNOWN", records_since={h.lane: h.since.ToDatetime(UTC) for h in page.horizons})
     record = page.jobs[0] if page.jobs else FinishedJob()
     job = from_entry(entry) if entry else _from_record(record)
     if not record.HasField("waited") or _OUTCOMES.get(record.outcome) != job.state:

@@ -28,20 +28,30 @@ class ListFinishedRequest(_message.Message):
     def __init__(self, pool: _Optional[str] = ..., tenant: _Optional[str] = ..., key: _Optional[str] = ..., page_size: _Optional[int] = ..., page_token: _Optional[str] = ..., stale: _Optional[bool] = ...) -> None: ...
 
 class ListFinishedResponse(_message.Message):
-    __slots__ = ("jobs", "next_page_token", "recorded", "url", "log_index", "age")
+    __slots__ = ("jobs", "next_page_token", "recorded", "url", "log_index", "age", "horizons")
     JOBS_FIELD_NUMBER: _ClassVar[int]
     NEXT_PAGE_TOKEN_FIELD_NUMBER: _ClassVar[int]
     RECORDED_FIELD_NUMBER: _ClassVar[int]
     URL_FIELD_NUMBER: _ClassVar[int]
     LOG_INDEX_FIELD_NUMBER: _ClassVar[int]
     AGE_FIELD_NUMBER: _ClassVar[int]
+    HORIZONS_FIELD_NUMBER: _ClassVar[int]
     jobs: _containers.RepeatedCompositeFieldContainer[FinishedJob]
     next_page_token: str
     recorded: bool
     url: str
     log_index: int
     age: _duration_pb2.Duration
-    def __init__(self, jobs: _Optional[_Iterable[_Union[FinishedJob, _Mapping]]] = ..., next_page_token: _Optional[str] = ..., recorded: _Optional[bool] = ..., url: _Optional[str] = ..., log_index: _Optional[int] = ..., age: _Optional[_Union[datetime.timedelta, _duration_pb2.Duration, _Mapping]] = ...) -> None: ...
+    horizons: _containers.RepeatedCompositeFieldContainer[RecordHorizon]
+    def __init__(self, jobs: _Optional[_Iterable[_Union[FinishedJob, _Mapping]]] = ..., next_page_token: _Optional[str] = ..., recorded: _Optional[bool] = ..., url: _Optional[str] = ..., log_index: _Optional[int] = ..., age: _Optional[_Union[datetime.timedelta, _duration_pb2.Duration, _Mapping]] = ..., horizons: _Optional[_Iterable[_Union[RecordHorizon, _Mapping]]] = ...) -> None: ...
+
+class RecordHorizon(_message.Message):
+    __slots__ = ("lane", "since")
+    LANE_FIELD_NUMBER: _ClassVar[int]
+    SINCE_FIELD_NUMBER: _ClassVar[int]
+    lane: str
+    since: _timestamp_pb2.Timestamp
+    def __init__(self, lane: _Optional[str] = ..., since: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ...) -> None: ...
 
 class FinishedJob(_message.Message):
     __slots__ = ("tenant", "key", "category", "outcome", "attempts", "worker_id", "failure_code", "due_at", "started_at", "finished_at", "url", "waited", "throttles", "last_failure_code")
