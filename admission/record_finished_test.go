@@ -99,7 +99,7 @@ func TestAnUpgradeChargesReceiptsAndRecordsAsPacked(t *testing.T) {
 	}
 	check("level 10", 128, 336)
 	s.do(Upgrade{Level: Level11})
-	check("level 11", 48, 82)
+	check("level 11", 48, 90)
 }
 
 func TestJobURLsAreChecked(t *testing.T) {

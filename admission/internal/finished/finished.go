@@ -69,7 +69,7 @@ type Log struct {
 	records slab.Heap
 	tenants occupancy.Owners
 	texts   sharedTexts
-	byKey   index
+	byKey   keyIndex
 	// lanes is sorted by name. It may have empty lanes, which must not affect any result.
 	lanes []*lane
 }
@@ -108,7 +108,7 @@ func (l *Log) Add(j Job) {
 	}
 	in := l.laneNamed(j.Lane)
 	grows := true
-	if old := l.byKey.Seek(&l.byKey.added, l.withKey(j.Key, j.Tenant)); old != 0 {
+	if old := l.find(j.Key, j.Tenant); old != 0 {
 		grows = l.remove(old) != in
 	}
 	if grows && int64(in.all.Len()) >= l.policy.MaxCount {
@@ -152,7 +152,7 @@ func (l *Log) insert(in *lane, j *Job) {
 	tenant := l.tenants.Charge(j.Tenant, j.packedBytes())
 	texts := textNumbers{l.texts.hold(j.Lane), l.texts.hold(j.Category), l.texts.hold(j.WorkerID)}
 	ref := l.records.Add(pack(make([]byte, 0, 256), j, tenant, texts))
-	l.byKey.add(l.withKey(j.Key, j.Tenant), ref)
+	l.addKey(j, ref)
 	in.all.add(l.withSeq(j.Seq), ref)
 	in.byTenant.add(l.withTenant(tenant, j.Seq), ref)
 	in.counts.Charge(l.tenants.Name(tenant), 1, j.bytes())
@@ -162,7 +162,7 @@ func (l *Log) insert(in *lane, j *Job) {
 func (l *Log) remove(ref slab.Ref) *lane {
 	j, texts := l.unpack(ref)
 	in := l.laneNamed(j.Lane)
-	l.byKey.remove(l.withKey(j.Key, j.Tenant))
+	l.removeKey(&j, ref)
 	in.all.remove(l.withSeq(j.Seq))
 	in.byTenant.remove(l.withTenant(l.record(ref).tenant(), j.Seq))
 	in.counts.Charge(j.Tenant, -1, j.bytes())
@@ -277,7 +277,7 @@ func (l *Log) Restore(j Job) error {
 		return errors.New("the policy keeps no finished jobs")
 	}
 	in := l.laneNamed(j.Lane)
-	if l.byKey.Seek(&l.byKey.added, l.withKey(j.Key, j.Tenant)) != 0 || in.all.Seek(&in.all.added, l.withSeq(j.Seq)) != 0 {
+	if l.find(j.Key, j.Tenant) != 0 || in.all.Seek(&in.all.added, l.withSeq(j.Seq)) != 0 {
 		return errors.New("two finished jobs have the same key or number")
 	}
 	l.insert(in, &j)

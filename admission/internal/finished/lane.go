@@ -2,7 +2,6 @@ package finished
 
 import (
 	"cmp"
-	"strings"
 	"time"
 
 	"github.com/admitd/admit/admission/internal/logtime"
@@ -51,17 +50,6 @@ func (l *Log) withTenant(tenant uint32, seq uint64) slab.Key {
 	return func(ref slab.Ref) int {
 		_, its, rest := l.record(ref).name()
 		return cmp.Or(cmp.Compare(its, tenant), cmp.Compare(rest.Uvarint(), seq))
-	}
-}
-
-// withKey is the order of Log.byKey. The key comes first, so that a search of all tenants finds its records together.
-func (l *Log) withKey(key, tenant string) slab.Key {
-	return func(ref slab.Ref) int {
-		its, number, _ := l.record(ref).name()
-		if order := slab.CompareText(its, key); order != 0 {
-			return order
-		}
-		return strings.Compare(l.tenants.Name(number), tenant)
 	}
 }
 

@@ -2,7 +2,6 @@ package finished
 
 import (
 	"cmp"
-	"iter"
 	"math"
 	"slices"
 
@@ -37,24 +36,6 @@ func (l *Log) List(f Filter, limit int, now logtime.Instant) (jobs []*Job) {
 		jobs = append(jobs, &j)
 	}
 	return jobs
-}
-
-// ofKey yields the tenant's record of a key, or every tenant's if the name is empty.
-func (l *Log) ofKey(key, tenant string) iter.Seq[slab.Ref] {
-	return func(yield func(slab.Ref) bool) {
-		first, exact := l.byKey.seek(l.withKey(key, tenant))
-		if tenant != "" {
-			if exact != 0 {
-				yield(exact)
-			}
-			return
-		}
-		for ref := range l.byKey.From(first) {
-			if its, _, _ := l.record(ref).name(); string(its) != key || !yield(ref) {
-				return
-			}
-		}
-	}
 }
 
 // offerLane offers a whole page of a lane's records, because any one lane may have all the newest.

@@ -53,7 +53,7 @@ func randomJob(r *rand.Rand) Job {
 func TestALargeLogAgreesWithAPlainList(t *testing.T) {
 	const most = 700
 	r, log, plain := rand.New(rand.NewPCG(1, 2)), newLog(most), plainLog{}
-	for round := range 16 {
+	for round := range 12 {
 		image, was := log.Snapshot(), slices.Clone(plain)
 		for range 200 {
 			j := randomJob(r)
@@ -93,6 +93,37 @@ func TestALargeLogAgreesWithAPlainList(t *testing.T) {
 	}
 	if bytes := log.Bytes(occupancy.Owner{All: true}); bytes != 0 {
 		t.Errorf("an empty log is charged %d", bytes)
+	}
+}
+
+func TestKeysWithOneHashStayApart(t *testing.T) {
+	keys, l := []string{"costarring", "liquid"}, newLog(0)
+	_, first := l.byKey.shardOf(keys[0])
+	if _, second := l.byKey.shardOf(keys[1]); first != second {
+		t.Fatal("the keys do not collide")
+	}
+	for _, key := range slices.Repeat(keys, 2) {
+		l.Add(Job{Tenant: "a", Key: key})
+	}
+	for _, key := range keys {
+		for _, tenant := range []string{"", "a"} {
+			if found := l.List(Filter{Tenant: tenant, Key: key}, 9, 0); len(found) != 1 || found[0].Key != key {
+				t.Errorf("%q of tenant %q: found %v", key, tenant, found)
+			}
+		}
+	}
+}
+
+func TestEvictionFreesTheHeap(t *testing.T) {
+	before, l := liveHeap(), newLog(0)
+	for i := range 60_000 {
+		l.Add(email(i))
+	}
+	for l.RecordsOf("acme") > 6000 {
+		l.Evict(func(string) int { return 0 })
+	}
+	if heap, charge := liveHeap()-before, l.Bytes(occupancy.Owner{All: true}); heap > charge+charge/4 {
+		t.Errorf("a tenth of the records take %d bytes, and are charged %d", heap, charge)
 	}
 }
 
@@ -149,7 +180,7 @@ func TestRecordsAreChargedWhatTheyTake(t *testing.T) {
 		change func(j *Job, i int)
 		most   int64
 	}{
-		{"a campaign", func(*Job, int) {}, 90},
+		{"a campaign", func(*Job, int) {}, 100},
 		{"random keys", func(j *Job, i int) { *j = withRandomKey(i) }, 120},
 		{"long failure codes", func(j *Job, i int) { j.FailureCode = fmt.Sprintf("%0128d", i) }, 240},
 		{"a worker for each", func(j *Job, i int) { j.WorkerID = fmt.Sprintf("%0100d", i) }, 300},

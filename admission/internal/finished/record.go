@@ -13,7 +13,7 @@ import (
 const (
 	// recordBytes is what a record and its indexes are charged below feature level 11.
 	recordBytes       = 304
-	packedRecordBytes = 68
+	packedRecordBytes = 76
 	// sharedTextBytes is what each distinct text takes beyond its own bytes.
 	sharedTextBytes = 80
 )
@@ -86,6 +86,11 @@ func (r record) name() (key []byte, tenant uint32, rest slab.Reader) {
 	rest = slab.Reader(r)
 	key, tenant = rest.Text(), uint32(rest.Uvarint())
 	return key, tenant, rest
+}
+
+func (r record) hasKey(key string) bool {
+	its, _, _ := r.name()
+	return string(its) == key
 }
 
 func (r record) tenant() uint32 {
