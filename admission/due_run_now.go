@@ -61,7 +61,7 @@ func (s *State) runKeyNow(p *pool, tenant, key string) *RunNowResult {
 	case e == nil:
 		err := jobNotFound(p.name, tenant, key)
 		if s.featureLevel.has(unhashedMessages) {
-			err.Message = s.jobGone(p.name, tenant, key).Message // its Meta would change the digest
+			err.Message = s.jobGone(s.w, p.name, tenant, key).Message // its Meta would change the digest
 		}
 		return &RunNowResult{Err: err}
 	case e.state == jobDead:

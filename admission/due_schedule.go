@@ -275,7 +275,7 @@ func (s *State) unschedule(op Unschedule) *UnscheduleResult {
 	switch {
 	case found:
 	case s.featureLevel.has(recordDelays):
-		res.Err = s.jobGone(op.Pool, op.Tenant, op.Key)
+		res.Err = s.jobGone(s.w, op.Pool, op.Tenant, op.Key)
 	default:
 		res.Err = jobNotFound(op.Pool, op.Tenant, op.Key)
 	}

@@ -316,7 +316,7 @@ func (s *State) explainJob(e *Explanation, w Wall, q *ExplainQuery) *Error {
 	}
 	row := s.due.job(p.tenant(q.Request.Tenant), q.Key)
 	if row == nil {
-		return s.jobGone(q.Request.Pool, q.Request.Tenant, q.Key)
+		return s.jobGone(w, q.Request.Pool, q.Request.Tenant, q.Key)
 	}
 	f := row.flow()
 	e.Job = &JobState{ListedJob: s.listed(row), DueIn: row.due.Sub(w)}

@@ -100,7 +100,7 @@ func (s *State) GetJob(pool, tenant, key string) (ListedJob, *Error) {
 	}
 	e := s.due.job(p.tenant(tenant), key)
 	if e == nil {
-		return ListedJob{}, s.jobGone(pool, tenant, key)
+		return ListedJob{}, s.jobGone(s.w, pool, tenant, key)
 	}
 	return s.listed(e), nil
 }

@@ -1,6 +1,7 @@
 package admission
 
 import (
+	"fmt"
 	"strings"
 	"time"
 
@@ -68,20 +69,20 @@ func (s *State) recordCancelled(e *dueJob) {
 
 // jobGone returns the jobNotFound error. If the job is among the finished jobs, it adds how the job ended. Otherwise it says
 // how far back those go, but only in the message, because the digest of a result covers Meta.
-func (s *State) jobGone(pool, tenant, key string) *Error {
+func (s *State) jobGone(w Wall, pool, tenant, key string) *Error {
 	err := jobNotFound(pool, tenant, key)
 	if page, _ := s.ListFinished(s.t, pool, FinishedFilter{Tenant: tenant, Key: key}, 1); len(page.Jobs) > 0 {
 		outcome := page.Jobs[0].Outcome.String()
 		err.Message = "the job has ended as " + outcome + "; see admitctl due finished"
 		err.Meta = append(err.Meta, "outcome", outcome)
 	} else {
-		err.Message += "; " + page.reach()
+		err.Message += "; " + page.reach(w)
 	}
 	return err
 }
 
-// reach says how far back the tenant's records go.
-func (page *FinishedPage) reach() string {
+// reach says how far back the tenant's records go from w. They may go further, because w can be the time of the last entry.
+func (page *FinishedPage) reach(w Wall) string {
 	switch {
 	case !page.Recorded:
 		return "the pool keeps no record of finished jobs"
@@ -90,13 +91,13 @@ func (page *FinishedPage) reach() string {
 	}
 	var lanes []string
 	for _, h := range page.Horizons {
-		text := time.Unix(0, int64(h.Since)).UTC().Format(time.RFC3339)
+		text := fmt.Sprint(max(w.Sub(h.Since), 0) / time.Second * time.Second)
 		if h.Lane != "" {
 			text += " in lane " + h.Lane
 		}
 		lanes = append(lanes, text)
 	}
-	return "the tenant's records of finished jobs go back to " + strings.Join(lanes, " and ") + ", so it may have ended earlier or in another lane"
+	return "the tenant's records of finished jobs go back at least " + strings.Join(lanes, " and ") + ", so it may have ended earlier or in another lane"
 }
 
 // laneRank returns the rank of the lane with that name. A lane that the policy no longer has ranks last.

@@ -75,10 +75,9 @@ func TestAMissingJobSaysHowFarBackItsTenantsRecordsGo(t *testing.T) {
 	want(t, "a tenant without records", horizons("other", 0), "")
 	want(t, "before expired records are dropped", horizons("a", 58*time.Minute), "bulk 4m0s;")
 
-	since := time.Unix(0, int64(birth.Add(time.Minute))).UTC().Format(time.RFC3339)
 	_, notFound := s.GetJob("p", "quiet", "2")
 	for _, err := range []*Error{notFound, s.do(&RunNow{Pool: "p", Tenant: "quiet", Key: "2"})[0].(*RunNowResult).Err} {
-		want(t, "message", err.Message, "there is no such entry; the tenant's records of finished jobs go back to "+since+" in lane bulk, so it may have ended earlier or in another lane")
+		want(t, "message", err.Message, "there is no such entry; the tenant's records of finished jobs go back at least 4m0s in lane bulk, so it may have ended earlier or in another lane")
 		want(t, "what the digest covers", fmt.Sprint(err.Meta), "[pool p tenant quiet key 2]")
 	}
 }
