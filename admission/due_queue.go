@@ -36,8 +36,8 @@ type queue struct {
 	at, sibling int
 	// front and back are where its jobs last left and joined dueIndex.queued.
 	front, back slab.Cursor
-	// retryFront is where one last left dueIndex.delayed.
-	retryFront slab.Cursor
+	// uncounted is where its first uncounted job last was, and retryFront where a job last left dueIndex.delayed.
+	uncounted, retryFront slab.Cursor
 }
 
 // queueRow is the replicated state of a ready queue.

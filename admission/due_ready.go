@@ -69,7 +69,8 @@ func (x *dueIndex) nextUncounted(q *queue) queueDue {
 	}
 	after := q.row.countedTo
 	after.seq++
-	first, ok := x.queued.firstFrom(q.back, q.key(after))
+	q.uncounted = x.queued.seek(q.uncounted, q.key(after))
+	first, ok := x.queued.itemAt(q.uncounted, q.handle)
 	return x.headDue(q, first, ok)
 }
 
@@ -220,7 +221,7 @@ func (x *dueIndex) countMore(q *queue, budget int) int {
 // countUp counts more jobs of a ready queue as due, no more than most, and returns how many.
 func (x *dueIndex) countUp(q *queue, most int) int {
 	counted, at := 0, q.row.countedTo
-	for next := range x.queued.from(q.back, q.key(place{at.first, at.seq + 1})) {
+	for next := range x.queued.from(q.uncounted, q.key(place{at.first, at.seq + 1})) {
 		if counted >= most || next.at.first > x.w {
 			break
 		}

@@ -26,6 +26,8 @@ type jobStore struct {
 	last slab.Cursor
 	// draft is room for the record that is being written.
 	draft []byte
+	// stop ends the scans of a reader that has given up; see Image.Until. It is nil otherwise.
+	stop func() bool
 }
 
 // jobKind is what a job keeps for its whole life, and has in common with others of its tenant.
@@ -98,7 +100,7 @@ func (s *jobStore) from(name jobName) iter.Seq[*jobView] {
 		c := s.last
 		s.seek(&c, name)
 		for ref := range s.byKey.From(c) {
-			if s.view(ref, &v); !yield(&v) {
+			if s.view(ref, &v); (s.stop != nil && s.stop()) || !yield(&v) {
 				return
 			}
 		}

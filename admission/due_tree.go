@@ -109,11 +109,16 @@ func (t *jobTree) from(near slab.Cursor, key treeKey) iter.Seq[treeItem] {
 
 // firstFrom returns the first job that from would yield.
 func (t *jobTree) firstFrom(near slab.Cursor, key treeKey) (_ treeItem, ok bool) {
-	ref := t.At(t.seek(near, key))
+	return t.itemAt(t.seek(near, key), key.queue)
+}
+
+// itemAt returns the job at a cursor, if it is in that queue.
+func (t *jobTree) itemAt(c slab.Cursor, queue uint32) (_ treeItem, ok bool) {
+	ref := t.At(c)
 	if ref == 0 {
 		return treeItem{}, false
 	}
-	if next := t.keyOf(ref); next.queue == key.queue {
+	if next := t.keyOf(ref); next.queue == queue {
 		return treeItem{next.at, ref}, true
 	}
 	return treeItem{}, false

@@ -32,6 +32,14 @@ type Reader []byte
 
 // Uvarint reads what binary.AppendUvarint wrote.
 func (r *Reader) Uvarint() uint64 {
+	if n := (*r)[0]; n < 0x80 { // as most are
+		*r = (*r)[1:]
+		return uint64(n)
+	}
+	return r.longUvarint()
+}
+
+func (r *Reader) longUvarint() uint64 {
 	n, size := binary.Uvarint(*r)
 	*r = (*r)[size:]
 	return n
