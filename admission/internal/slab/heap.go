@@ -12,6 +12,8 @@ type Ref uint32
 const (
 	pageSlots = 64
 	fullPage  = math.MaxUint64
+	// mostAhead bounds the room that a page gets for records that it does not have yet.
+	mostAhead = 8 << 10
 )
 
 // page holds its records back to back, in the order of their slots. So a free slot takes a record of any size, and
@@ -59,13 +61,18 @@ func (h *Heap) Add(record []byte) Ref {
 	if p.taken |= 1 << slot; p.taken == fullPage {
 		h.open = h.open[:len(h.open)-1]
 	}
+	if size := len(p.data) + len(record); size > cap(p.data) { // a bulk load allocates each page once
+		p.resize(min(size*pageSlots/bits.OnesCount64(p.taken), size+mostAhead))
+	}
 	p.store(slot, record)
 	return Ref(id*pageSlots + slot)
 }
 
 // Replace overwrites a record with a copy of another, which must not be a part of the heap.
 func (h *Heap) Replace(ref Ref, record []byte) {
-	h.writePage(uint32(ref)/pageSlots).store(uint32(ref)%pageSlots, record)
+	id := uint32(ref) / pageSlots
+	h.writePage(id).store(uint32(ref)%pageSlots, record)
+	h.trim(id)
 }
 
 // Remove deletes a record.
@@ -75,15 +82,24 @@ func (h *Heap) Remove(ref Ref) {
 	p.store(slot, nil)
 	if p.taken == fullPage {
 		p.listed, h.open = uint32(len(h.open)), append(h.open, id)
+		if p.listed > 0 {
+			h.trim(h.open[p.listed-1])
+		}
 	}
-	p.taken &^= 1 << slot
-	switch last := h.open[len(h.open)-1]; {
-	case p.taken == 0 && len(h.open) > 1: // one is kept, so that a short queue allocates nothing
-		h.open[p.listed], (*h.pages.At(last)).listed = last, p.listed
-		h.open = h.open[:len(h.open)-1]
-		h.pages.Remove(id)
-	case id != last && len(p.data) < cap(p.data)/2: // Add would grow the last again
-		p.data = slices.Clone(p.data)
+	if p.taken &^= 1 << slot; p.taken != 0 || len(h.open) == 1 { // one page is kept, so that a short queue allocates nothing
+		h.trim(id)
+		return
+	}
+	last := h.open[len(h.open)-1]
+	h.open[p.listed], (*h.pages.At(last)).listed = last, p.listed
+	h.open = h.open[:len(h.open)-1]
+	h.pages.Remove(id)
+}
+
+// trim releases a page's room if it uses less than half. It spares the page that Add fills, which would grow again.
+func (h *Heap) trim(id uint32) {
+	if p := *h.pages.At(id); len(p.data) < cap(p.data)/2 && (len(h.open) == 0 || id != h.open[len(h.open)-1]) {
+		h.writePage(id).resize(len(p.data))
 	}
 }
 
@@ -91,8 +107,8 @@ func (h *Heap) Remove(ref Ref) {
 func (p *page) store(slot uint32, record []byte) {
 	from, to := p.span(slot)
 	growth := len(record) - int(to-from)
-	if len(p.data)+growth > cap(p.data) {
-		p.reserve(growth)
+	if size := len(p.data) + growth; size > cap(p.data) {
+		p.resize(size + size/16)
 	}
 	p.data = slices.Replace(p.data, int(from), int(to), record...)
 	for i := slot; i < pageSlots; i++ {
@@ -100,14 +116,7 @@ func (p *page) store(slot uint32, record []byte) {
 	}
 }
 
-// reserve makes room for more bytes. It expects the free slots to get records of the average size, so a bulk load
-// allocates each page once.
-func (p *page) reserve(growth int) {
-	const mostAhead = 8 << 10
-	size := len(p.data) + growth
-	ahead := max(size*pageSlots/bits.OnesCount64(p.taken)-size, size/16)
-	p.data = append(slices.Grow([]byte(nil), size+min(ahead, mostAhead)), p.data...)
-}
+func (p *page) resize(room int) { p.data = append(slices.Grow([]byte(nil), room), p.data...) }
 
 // writePage returns a page for writing, copied first if a snapshot may hold it.
 func (h *Heap) writePage(id uint32) *page {

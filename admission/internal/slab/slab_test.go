@@ -95,27 +95,41 @@ func TestHeapAndIndexAgreeWithAMap(t *testing.T) {
 	}
 }
 
-// A few records that stay must not keep the memory of those around them.
+// A few records that stay must not keep the memory of those around them, also if they grow between snapshots.
 func TestThinnedStoreReleasesItsMemory(t *testing.T) {
 	const records, size, kept = 64_000, 100, 50
-	s := new(numbered)
-	for key := range records {
-		s.index.Add(new(Cursor), s.key(key), s.heap.Add(append(binary.LittleEndian.AppendUint32(nil, uint32(key)), make([]byte, size-4)...)))
+	record := func(key, size int) []byte {
+		return append(binary.LittleEndian.AppendUint32(nil, uint32(key)), make([]byte, size-4)...)
 	}
-	for _, key := range rand.New(rand.NewPCG(11, 1)).Perm(records) {
-		if key%kept != 0 {
-			s.heap.Remove(s.index.Remove(new(Cursor), s.key(key)))
+	for _, shuffled := range []bool{false, true} {
+		s, order := new(numbered), rand.New(rand.NewPCG(11, 1)).Perm(records)
+		if !shuffled {
+			slices.Sort(order)
 		}
-	}
-	data, refs := 0, 0
-	for id := range uint32(s.heap.pages.Len()) {
-		data += cap((*s.heap.pages.At(id + 1)).data)
-	}
-	for _, l := range s.index.leaves {
-		refs += cap(l.refs)
-	}
-	if left := records / kept; data > 3*left*size || refs > 3*left {
-		t.Errorf("%d records keep %d bytes and room for %d refs", left, data, refs)
+		for key := range records {
+			s.index.Add(new(Cursor), s.key(key), s.heap.Add(record(key, size)))
+		}
+		for _, key := range order {
+			if key%kept != 0 {
+				s.heap.Remove(s.index.Remove(new(Cursor), s.key(key)))
+			}
+		}
+		for _, grown := range []int{size, 2 * size} {
+			data, refs := 0, 0
+			for ref := range s.index.From(Cursor{}) {
+				s.heap.Replace(ref, record(s.keyOf(ref), grown))
+			}
+			for id := range uint32(s.heap.pages.Len()) {
+				data += cap((*s.heap.pages.At(id + 1)).data)
+			}
+			for _, l := range s.index.leaves {
+				refs += cap(l.refs)
+			}
+			if left := records / kept; data > 3*left*grown || refs > 3*left {
+				t.Errorf("%d records of %d bytes keep %d bytes, and room for %d refs", left, grown, data, refs)
+			}
+			s.heap.Snapshot()
+		}
 	}
 }
 
