@@ -38,7 +38,7 @@ func (s *dueWorkService) ListEntries(ctx context.Context, in *admitv1.ListEntrie
 }
 
 const (
-	// maxJobListings limits the listings that a node keeps. Each takes 8 bytes for every job that it has yet to list.
+	// maxJobListings limits the listings that a node keeps. Each has the names of up to a 32nd of its jobs.
 	maxJobListings = 8
 	// jobListingIdle is how long a listing waits for the request for its next page.
 	jobListingIdle = 15 * time.Second
@@ -73,7 +73,7 @@ func (c *jobListings) page(ctx context.Context, image *admission.Image, l conver
 		}
 	}
 	rows, err = jobs.Next(image, l.Size)
-	if len(rows) > l.Size {
+	if len(rows) > l.Size && ctx.Err() == nil { // Next may have scanned too
 		at.After.Due, at.After.Seq = rows[l.Size-1].DueAt, rows[l.Size-1].Seq
 		c.keep(at, jobs)
 	}
