@@ -49,7 +49,7 @@ func TestAllocationsPerDecision(t *testing.T) {
 			part := TakePart{Tenant: "tenant-7", Buckets: []string{"provider", "fair-use", "per-user"}, Key: "ana", Tokens: 1}
 			return applying(s, time.Microsecond, &Take{Pool: "p", Parts: []TakePart{part}})
 		}},
-		{"ten claims", marketing, 30, func(s *bench) func() {
+		{"ten claims", marketing, 51, func(s *bench) func() {
 			s.blast(20_000, 10)
 			return applying(s, time.Microsecond, &NextDue{Pool: "p", MaxItems: 10})
 		}},

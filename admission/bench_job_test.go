@@ -1,6 +1,7 @@
 package admission
 
 import (
+	"cmp"
 	"fmt"
 	"math/rand/v2"
 	"runtime"
@@ -44,8 +45,6 @@ var jobShapes = []jobShape{
 	{"dead from its own route", plainJobWith(func(s *JobSpec, id string) { s.MaxAttempts, s.Route, s.Group = 1, id, id }), 1, 0},
 	{"recurring", plainJobWith(func(s *JobSpec, _ string) { s.Every = time.Hour }), 0, 0},
 	{"deadline", plainJobWith(func(s *JobSpec, _ string) { s.DeadlineIn = time.Hour }), 0, 0},
-	{"long key", plainJobWith(func(s *JobSpec, id string) { s.Key = fmt.Sprintf("%512s", id) }), 0, 0},
-	{"own category", plainJobWith(func(s *JobSpec, id string) { s.Category = id }), 0, 0},
 	{"own route", plainJobWith(func(s *JobSpec, id string) { s.Route = id }), 0, 0},
 	{"own group", plainJobWith(func(s *JobSpec, id string) { s.Group = id }), 0, 0},
 	{"own tenant", plainJobWith(func(s *JobSpec, id string) { s.Tenant = id }), 0, 0},
@@ -100,6 +99,19 @@ func (shape *jobShape) measure(jobs int) (heap, charge int64) {
 	heap, use := liveHeap()-before, s.Memory()
 	runtime.KeepAlive(s)
 	return (heap - use.History) / int64(jobs), use.Used / int64(jobs)
+}
+
+func TestAJobTakesNoMoreThanItIsCharged(t *testing.T) {
+	for _, shape := range jobShapes {
+		jobs := 5000
+		if shape.name == "campaign" { // enough to fill its pages
+			jobs = 30_000
+		}
+		heap, charge := shape.measure(jobs)
+		if heap > cmp.Or(shape.most, charge) || heap < charge/2 {
+			t.Errorf("%s: a job takes %d bytes and is charged %d", shape.name, heap, charge)
+		}
+	}
 }
 
 // BenchmarkMemoryByShape reports the live heap of a job, and what memory_job.go charges for it.

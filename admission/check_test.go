@@ -138,6 +138,7 @@ func (c *census) checkEntries() {
 	entries, dead := map[*pool]int64{}, map[*pool]int64{}
 	tenants, lanes, retrying := map[*tenant]int64{}, map[*lane]int64{}, map[*lane]int{}
 	categories := map[*pool]map[string]int64{}
+	codes := map[tenantCode]bool{}
 	queued, delayed, kinds, records := 0, 0, map[jobKind]bool{}, map[*queue]uint32{}
 	for _, e := range c.due.jobs.list() {
 		f := e.flow()
@@ -145,6 +146,9 @@ func (c *census) checkEntries() {
 		c.equal(where+" is found by its name", c.due.jobs.seek(new(slab.Cursor), e.storedAs()), e.ref)
 		c.equal(where+" is packed unless it is claimed", e.packed, e.state != jobClaimed)
 		kinds[jobKind{f.tenant, e.category}] = true
+		for _, a := range e.history() {
+			codes[tenantCode{f.tenant, a.FailureCode}] = true
+		}
 		if e.packed {
 			records[e.queue]++
 		}
@@ -186,6 +190,8 @@ func (c *census) checkEntries() {
 			c.Errorf("%s is in no state: %d", where, e.state)
 		}
 	}
+	maps.DeleteFunc(codes, func(c tenantCode, _ bool) bool { return c.code == "" })
+	c.equal("failure codes", c.due.jobs.codes.Len(), len(codes))
 	c.equal("kinds of jobs", c.due.jobs.kinds.Len(), len(kinds))
 	c.equal("rows of jobs", c.due.jobs.rows.Len(), len(c.claims))
 	c.equal("queues that records name", c.due.jobs.queues.Len(), len(records))

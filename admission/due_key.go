@@ -184,7 +184,7 @@ func (q *queue) keyParking(sums *ownSums, now Instant) (to parking) {
 				to.ReviewAt = b.WindowEnd()
 			}
 		case parksOn(&b, 0, true): // parkFirst moves the job to a queue of its size
-		case f.lane.pool.keysFull(&b):
+		case f.jobKeysFull(&b):
 			wait(b.Key(), Cardinality, 0, now.Add(reserve.RecheckAfter))
 		case b.AllTenants():
 			if !b.TooSmall(cost, 0) {

@@ -281,14 +281,14 @@ func (q *poll) count(f *flow) {
 	}
 }
 
-// usualClaims is the initial capacity for a poll's claims.
-const usualClaims = 16
+// usualClaims is the initial capacity for a poll's claims, and claimGrowth how many times as many it then adds.
+const usualClaims, claimGrowth = 16, 7
 
 // addClaim adds a claim to the poll's result.
 func (q *poll) addClaim(c Claim) {
-	if q.tokens == nil {
-		room := min(q.op.MaxItems, usualClaims)
-		q.tokens, q.result.Claims = make([]Token, 0, room), make([]Claim, 0, room)
+	if n := len(q.result.Claims); n == cap(q.result.Claims) { // in few steps, because a claim is large
+		room := max(min(q.op.MaxItems-n, max(usualClaims, n*claimGrowth)), 1)
+		q.tokens, q.result.Claims = slices.Grow(q.tokens, room), slices.Grow(q.result.Claims, room)
 	}
 	q.tokens = append(q.tokens, c.Permit.Token)
 	q.result.Claims = append(q.result.Claims, c)

@@ -88,7 +88,7 @@ func readName(r *slab.Reader) recordName {
 func readPlace(r *slab.Reader) place { return place{Wall(r.Uint64()), r.Uvarint()} }
 
 // appendPacked appends what follows the name of a job that is not claimed. Only a claimed job has a claim or a rerun.
-func (e *dueJob) appendPacked(record []byte, settings uint32) []byte {
+func (e *dueJob) appendPacked(record []byte, settings uint32, codes *slab.Shared[tenantCode]) []byte {
 	queued := e.state == jobQueued
 	n := jobNumbers{
 		numFlags: flagDelayed.when(e.delayed) | flagExtra.when(e.extra != nil) | flagTried.when(queued && e.tried()) |
@@ -110,7 +110,7 @@ func (e *dueJob) appendPacked(record []byte, settings uint32) []byte {
 		record = slab.AppendSparse(record, int64(r.every), flagLatest.when(r.latest)|flagRepeated.when(r.repeated), int64(r.misses), int64(r.behind), int64(r.resume))
 	}
 	if e.extra != nil {
-		record = e.extra.append(record, e.first)
+		record = e.appendExtra(record, codes)
 	}
 	return record
 }
@@ -143,25 +143,28 @@ func (v *jobView) unpack(e *dueJob) {
 		}
 	}
 	if flagExtra.in(n[numFlags]) {
-		e.extra = readExtra(&r, e.first)
+		e.extra = readExtra(&r, e.first, &v.store.codes)
 		e.extra.deadSince = Instant(n[numDeadSince])
 	}
 }
 
-// append appends the fields other than deadSince. near is a time that is close to those of the attempts.
-func (x *jobExtra) append(record []byte, near Wall) []byte {
-	t := &x.terms
+// appendExtra appends the extra fields other than deadSince. An attempt has only what differs from the one before.
+func (e *dueJob) appendExtra(record []byte, codes *slab.Shared[tenantCode]) []byte {
+	x, t := e.extra, &e.extra.terms
 	flags := flagOrdered.when(t.ordered) | flagRedriven.when(x.redriven) | flagSentBack.when(x.sentBack) | flagHurried.when(x.hurried)
 	record = slab.AppendSparse(record,
 		int64(len(x.attempts)), flags, int64(len(t.lock)), int64(len(t.keys)), int64(t.deadlineIn), int64(x.diedAt), int64(x.orderSeq),
 		int64(x.firstDue), int64(x.named), int64(x.delay), int64(t.deadlineAt), t.cost, int64(len(t.costs)), int64(t.maxHold),
 	)
 	record = append(append(append(record, t.lock...), t.keys...), t.costs...)
-	last := Attempt{Outcome: OutcomeFailed, EndedAt: near}
+	last := Attempt{Outcome: OutcomeFailed, EndedAt: e.first}
 	for _, a := range x.attempts {
-		worker, code := changedText(a.WorkerID, last.WorkerID), changedText(a.FailureCode, last.FailureCode)
+		worker, code := changedText(a.WorkerID, last.WorkerID), int64(0)
+		if a.FailureCode != last.FailureCode {
+			code = int64(codes.Find(tenantCode{e.flow().tenant, a.FailureCode})) + 1 // the empty code has no number
+		}
 		record = slab.AppendSparse(record, int64(a.EndedAt-last.EndedAt), worker, code, int64(a.Outcome)-int64(last.Outcome), int64(a.Number-last.Number-1))
-		record = append(append(record, a.WorkerID[:max(worker-1, 0)]...), a.FailureCode[:max(code-1, 0)]...)
+		record = append(record, a.WorkerID[:max(worker-1, 0)]...)
 		last = a
 	}
 	return record
@@ -175,7 +178,7 @@ func changedText(text, before string) int64 {
 	return int64(len(text)) + 1
 }
 
-func readExtra(r *slab.Reader, near Wall) *jobExtra {
+func readExtra(r *slab.Reader, first Wall, codes *slab.Shared[tenantCode]) *jobExtra {
 	var f [14]int64
 	r.Sparse(f[:])
 	x := &jobExtra{
@@ -189,7 +192,7 @@ func readExtra(r *slab.Reader, near Wall) *jobExtra {
 	if f[0] > 0 {
 		x.attempts = make([]Attempt, f[0])
 	}
-	a := Attempt{Outcome: OutcomeFailed, EndedAt: near}
+	a := Attempt{Outcome: OutcomeFailed, EndedAt: first}
 	for i := range x.attempts {
 		var d [5]int64
 		r.Sparse(d[:])
@@ -197,8 +200,10 @@ func readExtra(r *slab.Reader, near Wall) *jobExtra {
 		if d[1] > 0 {
 			a.WorkerID = r.String(d[1] - 1)
 		}
-		if d[2] > 0 {
-			a.FailureCode = r.String(d[2] - 1)
+		if d[2] == 1 {
+			a.FailureCode = ""
+		} else if d[2] > 1 {
+			a.FailureCode = codes.At(uint32(d[2] - 1)).code
 		}
 		x.attempts[i] = a
 	}

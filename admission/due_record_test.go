@@ -64,17 +64,19 @@ func scramble(r *rand.Rand, v reflect.Value, skip string) {
 // A field that is added to a job fails this test until the record has it.
 func TestPackedJobKeepsEveryField(t *testing.T) {
 	const notInRecord = " version state queue retry ref kind packed claim rerun "
-	r, owner := rand.New(rand.NewPCG(11, 3)), &tenant{num: 1}
+	var store jobStore
+	r, owner := rand.New(rand.NewPCG(11, 3)), &tenant{num: 1, pool: &pool{poolJobs: poolJobs{store: &store}}}
 	q := queueName{flow: &flow{tenant: owner}}.placeholder()
 	for range 2000 {
-		var store jobStore
 		e := &dueJob{state: []jobState{jobQueued, jobDead}[r.IntN(2)], queue: q, retry: &RetryPolicy{MaxAttempts: r.Int32N(3)}}
 		scramble(r, reflect.ValueOf(e).Elem(), notInRecord)
 		e.kind, _ = store.kinds.Hold(jobKind{owner, e.category})
+		e.holdCodes(1)
 		store.pack(e)
 		if got := store.job(e.ref); !reflect.DeepEqual(got, e) {
 			t.Fatalf("unpacked\n%+v\n%+v\n%+v\nwant\n%+v\n%+v\n%+v", got, got.recur, got.extra, e, e.recur, e.extra)
 		}
 		store.remove(e)
+		e.holdCodes(-1)
 	}
 }

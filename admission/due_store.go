@@ -22,6 +22,7 @@ type jobStore struct {
 	queues   slab.Table[*queue]
 	kinds    slab.Shared[jobKind]
 	settings slab.Shared[jobSettings]
+	codes    slab.Shared[tenantCode]
 	// last is where Apply last looked in byKey. It usually goes on to write there.
 	last slab.Cursor
 	// draft is room for the record that is being written.
@@ -55,7 +56,7 @@ func (e *dueJob) storedAs() jobName { return jobName{e.flow().tenant.num, e.key,
 func (s *jobStore) snapshot() *jobStore {
 	return &jobStore{
 		records: s.records.Snapshot(), byKey: s.byKey.Snapshot(), rows: s.rows.Snapshot(), queues: s.queues.Snapshot(),
-		kinds: s.kinds.Snapshot(), settings: s.settings.Snapshot(),
+		kinds: s.kinds.Snapshot(), settings: s.settings.Snapshot(), codes: s.codes.Snapshot(),
 	}
 }
 
@@ -134,7 +135,7 @@ func (s *jobStore) pack(e *dueJob) {
 	}
 	id, _ := s.settings.Hold(settings)
 	e.packed = true
-	s.put(e, e.appendPacked(e.appendName(s.draft[:0]), id))
+	s.put(e, e.appendPacked(e.appendName(s.draft[:0]), id, &s.codes))
 }
 
 // put replaces a job's record, or adds it if the job is new.

@@ -1,5 +1,7 @@
 package admission
 
+import "slices"
+
 // This file has what jobs are charged without the packJobs rule, when each was a row.
 const (
 	jobRowBytes = 320
@@ -44,8 +46,13 @@ func legacyHistoryBytes(attempts []Attempt) int64 {
 	return max(bytes, retryBytes)
 }
 
-// legacyShortHistory removes worker IDs from attempts until they fit retryBytes.
-func legacyShortHistory(attempts []Attempt) []Attempt {
+// legacyKeptHistory returns the attempts that the job keeps. Without room for all, they are the last few, with as many worker IDs
+// as fit retryBytes.
+func (e *dueJob) legacyKeptHistory(attempts []Attempt) []Attempt {
+	if f := e.flow(); f.tenant.pool.memory.hasRoom(f.tenant.id, f.lane, jobTable, legacyHistoryBytes(attempts)-legacyHistoryBytes(e.history())) {
+		return attempts
+	}
+	attempts = slices.Clone(attempts[max(0, len(attempts)-leastAttempts):])
 	for i := range attempts {
 		if legacyHistoryBytes(attempts) > retryBytes {
 			attempts[i].WorkerID = ""

@@ -10,8 +10,12 @@ import (
 // checkKeyRoom checks that limits.keys has room for a new request's or job's key. Waiters are exempt, because
 // limits.waiting bounds them.
 func (c *limitCheck) checkKeyRoom(b *limit.Bucket) {
-	if c.need.seq == notWaiting && c.pool.keysFull(b) {
+	switch f := c.flow; {
+	case c.need.seq == notWaiting && c.pool.keysFull(b):
 		c.noRoomForKey(b)
+	case c.full && !c.need.single && !c.pool.keysFull(b) && f.jobKeysFull(b): // only an explanation checks a job that is parked
+		standing := c.pool.memory.check(f.tenant.id, f.lane)
+		c.add(Cardinality, standing.limit(restPart, b.NewKeyBytes()), logtime.Never)
 	}
 }
 

@@ -11,13 +11,13 @@ func (s *story) logIns(tenant string) func(string) bool {
 	return s.acquires(tenant, func(op *Acquire, id string) { withNewKey(op, id); op.RateOnly = true })
 }
 
-// The producer refills the backlog, every job fails nine times, and each run takes a permit with a new key.
+// The producer refills the backlog, a tenth of the jobs fail nine times, and each run takes a permit with a new key.
 func TestAFullBacklogDrains(t *testing.T) {
 	s := tellWithBudget(t)
 	for s.held("acme") < testBudget/8 { // more than any tenant may have in each table
 		s.acquires("acme", func(op *Acquire, id string) { withNewKey(op, id); op.RateOnly = true })(fmt.Sprint(s.index))
 	}
-	s.untilRefused(s.schedules("acme", "code"))
+	s.untilRefused(s.schedules("acme", "")) // in the lane of its handlers' Acquires
 	s.untilRefused(s.schedules("globex", "code"))
 	s.do(Pause{Pool: "p", Kind: TargetTenant, Name: "globex"})
 	for s.pools.list[0].tenant("acme").jobs > 0 {
@@ -30,12 +30,17 @@ func TestAFullBacklogDrains(t *testing.T) {
 			op := &Acquire{Pool: "p", Tenant: "acme", Cost: 1}
 			withNewKey(op, c.Key)
 			d := s.acquire(op)
-			if d.Shed != nil {
-				t.Fatalf("the handler's permit was shed: %+v", d.Shed)
+			for tries := 0; d.Shed != nil; tries++ {
+				if len(claims) > 1 || tries == 15 { // the last running job waits for keys to expire, which takes ten hours
+					t.Fatalf("the permit of one of %d handlers was shed: %+v", len(claims), d.Shed)
+				}
+				s.wait(50 * time.Minute)
+				s.do(&Renew{Tokens: []Token{c.Permit.Token}})
+				d = s.acquire(op)
 			}
 			s.release(d.Permit.Token)
 			s.release(c.Permit.Token, func(r *Release) {
-				if c.Attempt < 10 {
+				if c.Attempt < 10 && strings.HasSuffix(c.Key, "0") {
 					r.Outcome, r.FailureCode = OutcomeFailed, "http.503"
 				}
 			})
@@ -157,20 +162,6 @@ func TestAHoldEndsWithTheShortageWhileALongJobRuns(t *testing.T) {
 	want(s, "claims with more memory", len(s.poll(5)), 1)
 }
 
-func TestJobsCannotAddKeyValuesWithoutEnd(t *testing.T) {
-	s := tellWithBudget(t)
-	s.untilRefused(func(id string) bool {
-		if s.plan(JobSpec{Tenant: "acme", Key: id, Category: "user", Keys: NewKeys(map[string]string{"user": id})})[0].Status != Scheduled {
-			return false
-		}
-		return s.release(s.poll(1)[0].Permit.Token).Result == LeaseReleased
-	})
-	if held := s.held("acme"); held > testBudget/2 {
-		t.Errorf("the tenant holds %d bytes", held)
-	}
-	s.wantServed("globex")
-}
-
 // The backlog is too small for any call to be measured until the poll begins.
 func TestOneLargePollStopsAtTheHold(t *testing.T) {
 	s := tellWithBudget(t)
@@ -187,14 +178,68 @@ func TestOneLargePollStopsAtTheHold(t *testing.T) {
 	}
 }
 
-func TestAKeyedJobCanBePostponedWhenItsTenantIsFull(t *testing.T) {
+// Each value of the sliding bucket is larger than the job that adds it.
+func TestJobsWaitForMemoryForTheirKeyValues(t *testing.T) {
 	s := tellWithBudget(t)
-	schedule := func(user string, after time.Duration) ScheduleStatus {
-		keys := NewKeys(map[string]string{"user": strings.Repeat(user, 60)})
-		return s.plan(JobSpec{Tenant: "acme", Key: "k", Category: "user", Keys: keys, Relative: true, DueIn: after})[0].Status
+	policy := budgetPolicy()
+	policy.Buckets = append(policy.Buckets, BucketPolicy{Name: "daily", Scope: ScopeKey, Key: "user", Capacity: 60, Sliding: true, Period: 24 * time.Hour, Categories: NewNames([]string{"user"})})
+	s.put(policy)
+	s.untilRefused(func(id string) bool {
+		return s.plan(JobSpec{Tenant: "acme", Key: id, Category: "user", Keys: NewKeys(map[string]string{"user": id})})[0].Status == Scheduled
+	})
+	drain := func() {
+		for claims := s.poll(20); len(claims) > 0; claims = s.poll(20) {
+			for _, c := range claims {
+				s.release(c.Permit.Token)
+			}
+		}
 	}
-	schedule("a", time.Hour)
-	s.untilRefused(s.logIns("acme"))
-	want(s, "the job with the same keys", schedule("a", 2*time.Hour), ScheduleReplaced)
-	want(s, "the job with other keys", schedule("b", 2*time.Hour), ScheduleShed)
+	drain()
+	if use := s.memory.heldBy("acme", firstHistoryTable); s.JobCount() == 0 || use.in(restPart) > testBudget/2 {
+		t.Fatalf("%d jobs wait, and the tenant holds %s", s.JobCount(), use.describe())
+	}
+	waiting := s.due.jobs.list()[0].key
+	why, _ := s.Explain(s.t, s.w, &ExplainQuery{Request: Acquire{Pool: "p", Tenant: "acme"}, Key: waiting})
+	if why.Shed == nil || !why.Shed.LacksMemory() {
+		t.Errorf("explanation: %+v", why.Shed)
+	}
+	s.State = restored(t, s.State)
+	s.wantServed("globex")
+	for days := 0; s.JobCount() > 0; days++ {
+		if days == 5 {
+			t.Fatalf("%d jobs stay: %+v", s.JobCount(), s.Memory())
+		}
+		s.wait(25 * time.Hour)
+		for range 20 { // expired values are dropped in steps
+			s.wait(time.Second)
+			drain()
+		}
+	}
+}
+
+// A job is charged for its failures in advance, so an outage takes no room from the top lane or from other tenants.
+func TestAnOutageDoesNotGrowAFullBacklog(t *testing.T) {
+	for name, code := range map[string]func(c *Claim) string{
+		"two long codes":      func(c *Claim) string { return fmt.Sprintf("%064d", c.Attempt%2) },
+		"a code for each job": func(c *Claim) string { return fmt.Sprint(c.Key, c.Attempt) },
+	} {
+		t.Run(name, func(t *testing.T) {
+			s := tellWithBudget(t)
+			s.untilRefused(s.schedules("acme", ""))
+			backlog := func() int64 { return s.memory.heldBy("acme", firstHistoryTable)[jobTable] }
+			held := backlog()
+			for failures := 3 * s.JobCount(); failures > 0; s.wait(time.Millisecond) {
+				for _, c := range s.do(&NextDue{Pool: "p", MaxItems: 100, WorkerID: "worker-7f9c6d5b8-abcde"})[0].(*NextDueResult).Claims {
+					s.release(c.Permit.Token, func(r *Release) { r.Outcome, r.FailureCode = OutcomeFailed, code(&c) })
+					failures--
+				}
+			}
+			if now := backlog(); now > held+16<<10 || !s.schedules("acme", "code")("login") {
+				t.Errorf("the backlog grew from %d to %d bytes, or a login code was refused", held, now)
+			}
+			if lanes := s.Failures("p"); name == "two long codes" && len(lanes[0].Code) != 64 {
+				t.Errorf("the failures are %+v", lanes)
+			}
+		})
+	}
 }

@@ -8,16 +8,20 @@ package admission
 const (
 	// recordBytes is a record without its key, with its slot and its items in two indexes.
 	recordBytes = 37
-	// firstFailureBytes and failureBytes are what attempts add to it, apart from their texts.
-	firstFailureBytes, failureBytes = 15, 8
+	// firstFailureBytes and failureBytes are what attempts add to it, apart from their worker IDs.
+	firstFailureBytes, failureBytes = 13, 9
 	// leastHistoryBytes is charged from the start, for the attempts that a job keeps even when memory is short.
 	leastHistoryBytes = firstFailureBytes + leastAttempts*failureBytes
 	packedTermsBytes  = 32
 	packedRecurBytes  = 24
 	// kindBytes is a jobKind, with its count in pool.categoryUse.
 	kindBytes = 192
+	// codeBytes is a tenantCode.
+	codeBytes = 128
 	// headBytes is the unpacked copy of a queue's first job, and headTermsBytes that of its extra fields.
 	headBytes, headTermsBytes = 256, 160
+	// tallyBytes is a group's item in dueIndex.groupTallies.
+	tallyBytes = 128
 	// deadQueueBytes includes the tally of its group.
 	deadQueueBytes = 704
 )
@@ -31,7 +35,7 @@ func (t *tenant) chargeJobs(bytes, legacy int64) {
 }
 
 // packedTextBytes returns the size of texts in a record, with their part of its page's unused room.
-func packedTextBytes(length int) int64 { return int64(length + length/16) }
+func packedTextBytes(length int) int64 { return int64(length + length/8) }
 
 func jobBytes(key string, t terms, recurs bool) int64 {
 	bytes := recordBytes + packedTextBytes(len(key)+len(t.lock)+len(t.keys)+len(t.costs))
@@ -50,7 +54,9 @@ func jobBytes(key string, t terms, recurs bool) int64 {
 func historyBytes(attempts []Attempt) int64 {
 	texts, last := 0, Attempt{}
 	for _, a := range attempts {
-		texts += int(changedText(a.WorkerID, last.WorkerID) + changedText(a.FailureCode, last.FailureCode))
+		if a.WorkerID != last.WorkerID {
+			texts += len(a.WorkerID)
+		}
 		last = a
 	}
 	return max(firstFailureBytes+int64(len(attempts))*failureBytes+packedTextBytes(texts), leastHistoryBytes)
@@ -79,7 +85,10 @@ func (e *dueJob) bytes() int64 {
 	return bytes
 }
 
-func (e *dueJob) charge(n int64) { e.flow().tenant.chargeJobs(n*e.bytes(), n*e.legacyBytes()) }
+func (e *dueJob) charge(n int64) {
+	e.flow().tenant.chargeJobs(n*e.bytes(), n*e.legacyBytes())
+	e.holdCodes(n)
+}
 
 // setExtra replaces the extra fields of a job that is in the index, if that may change its size. The row must be
 // writable.
@@ -103,6 +112,9 @@ func (q *queue) bytes() int64 {
 
 func (q *queue) charge(n int64) {
 	head := int64(headBytes)
+	if q.group != "" {
+		head += tallyBytes
+	}
 	if q.keyed() {
 		head += headTermsBytes + textBytes(q.keys.lock, q.keys.lock, string(q.keys.keys))
 	}

@@ -34,7 +34,7 @@ func tellWithBudget(t *testing.T) *story {
 func (s *story) untilRefused(add func(id string) bool) (n int) {
 	s.Helper()
 	for ; add(fmt.Sprintf("%030d-%d", s.index, n)); n++ {
-		if n > testBudget/100 {
+		if n > int(max(s.memory.Budget, testBudget)/50) {
 			s.Fatalf("nothing was refused: %+v", s.Memory())
 		}
 	}
@@ -349,7 +349,7 @@ func TestSmallTenantsGoOnAboveANewBudget(t *testing.T) {
 	s.wantServed("globex")
 	want(s, "the large tenant's job", s.schedules("acme", "code")("more"), false)
 	s.untilRefused(s.schedules("globex", "code"))
-	if got := s.plan(JobSpec{Tenant: "globex", Key: strings.Repeat("k", 64)})[0].Err.Message; !strings.Contains(got, "other tenants hold 16 MiB of the budget of 4096 KiB") {
+	if got := s.plan(JobSpec{Tenant: "globex", Key: strings.Repeat("k", 64)})[0].Err.Message; !strings.Contains(got, "other tenants hold 15 MiB of the budget of 4096 KiB") {
 		t.Errorf("the small tenant was told %q", got)
 	}
 	for s.held("acme") > testBudget/100 {

@@ -9,7 +9,7 @@ import (
 // This file estimates the heap that the engine's own rows take, with their items in all indexes, and charges them to
 // their tenant. The packages under internal do the same for theirs.
 //
-// Decisions depend on these numbers, so changing one needs a feature level. BenchmarkMemoryByShape compares them with
+// Decisions depend on these numbers, so changing one needs a feature level. TestAccountCoversTheHeap compares them with
 // the heap.
 const (
 	tenantRowBytes   = 448

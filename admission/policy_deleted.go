@@ -119,7 +119,7 @@ func (p *pool) deadDeletedBy(retention time.Duration, now Instant) (n int) {
 		return 0
 	}
 	for ref := range p.expiringDead.From(slab.Cursor{}) {
-		if n == maxCountedByAge || now.Sub(p.expiringDead.store.deadSince(ref)) < retention {
+		if n == maxCountedByAge || now.Sub(p.store.deadSince(ref)) < retention {
 			break
 		}
 		n++

@@ -198,6 +198,7 @@ type poolJobs struct {
 	// costlyJobs counts those with a cost above 1 or costs by meter, and keyedJobs those with a lock key or keys.
 	costlyJobs, keyedJobs int64
 	categoryUse           map[string]int64
+	store                 *jobStore                    // of all pools
 	jobDeadlines          jobTree                      // of queued jobs
 	oversized             collection.Tree[jobDeadline] // queued jobs that no longer fit a bucket
 	deadLetters           jobTree                      // oldest first
@@ -245,7 +246,7 @@ func newPool(name string, num uint32, level FeatureLevel, jobs *jobStore) *pool 
 			keyWaiters:    collection.NewTree(keyWaiterLess), capLines: collection.NewTree(keyWaiterLess), refundWaiters: collection.NewTree(parkedKeyLess),
 		},
 		poolJobs: poolJobs{
-			categoryUse: map[string]int64{}, jobDeadlines: jobs.newTree(byDeadline),
+			categoryUse: map[string]int64{}, store: jobs, jobDeadlines: jobs.newTree(byDeadline),
 			deadLetters: jobs.newTree(byDeath), expiringDead: jobs.newTree(byDeath),
 			oversized: collection.NewTree(jobDeadlineLess), ordered: collection.NewTree(orderedJobLess), sweeping: collection.NewTree(nameLess),
 			awaitingMemory: collection.NewTree(nameLess),

@@ -78,7 +78,7 @@ func newLane(p *pool, name string) *lane {
 	l := &lane{
 		pool: p, name: name, oldest: collection.NewTree(flowAgeLess), entitled: collection.NewTree(flowAgeLess),
 		slots: collection.NewTree(expiryLess), dormant: newDormantQueues(), counting: collection.NewTree(queueDueLess),
-		pressing: collection.NewTree(flowAgeLess), reviews: collection.NewTree(reviewLess), retrying: newRetryIndex(p.deadLetters.store),
+		pressing: collection.NewTree(flowAgeLess), reviews: collection.NewTree(reviewLess), retrying: newRetryIndex(p.store),
 	}
 	l.init(l, "")
 	return l

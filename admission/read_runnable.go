@@ -304,7 +304,7 @@ func (r *simulatedGrants) fitting(f *flow, b *limit.Bucket) int64 {
 		return math.MaxInt64
 	case r.nextTurn && r.contested(f, b):
 		return 1
-	case !b.Gives(b.Charge(), leave) || f.lane.pool.keysFull(b):
+	case !b.Gives(b.Charge(), leave) || f.jobKeysFull(b):
 		return 0
 	default:
 		return (b.Available() - leave - r.tokens[simulatedLimitOf(f.tenant, b)]) / b.Charge()

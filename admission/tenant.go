@@ -25,6 +25,8 @@ type tenant struct {
 	jobs    int64         // including dead letters
 	// otherRuns counts its failed occurrences and cancelled claims: all that can share a key with a job.
 	otherRuns int64
+	// failureCodes counts its values in jobStore.codes.
+	failureCodes int64
 	// highestCost is an upper bound on the costs of the tenant's queued jobs that have costs. It only lets the
 	// engine skip scans and changes no result, so its value may differ between replicas.
 	highestCost int64
