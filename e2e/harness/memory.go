@@ -22,3 +22,12 @@ func (n *Node) ResidentBytes() (now, peak int64) {
 	}
 	return field("VmRSS") << 10, field("VmHWM") << 10
 }
+
+// ResetPeak makes ResidentBytes report the highest size from now on.
+func (n *Node) ResetPeak() {
+	n.t.Helper()
+	const resetHighWaterMark = "5" // see proc_pid_clear_refs(5)
+	if err := os.WriteFile(fmt.Sprintf("/proc/%d/clear_refs", n.process.cmd.Process.Pid), []byte(resetHighWaterMark), 0); err != nil {
+		n.t.Fatalf("reset the node's peak memory: %v", err)
+	}
+}
