@@ -6,7 +6,9 @@ import (
 
 	"github.com/admitd/admit/bench/admitd"
 	"github.com/admitd/admit/bench/calls"
+	"github.com/admitd/admit/bench/capacity"
 	"github.com/admitd/admit/bench/postgres"
+	"github.com/admitd/admit/bench/redis"
 	"github.com/admitd/admit/bench/result"
 	"github.com/admitd/admit/bench/run"
 	"github.com/admitd/admit/bench/scale"
@@ -66,6 +68,28 @@ func scaleGroup(a *admitd.Admit, entries int) run.Group {
 		Systems: []system.System{a},
 		Measure: func(ctx context.Context, p *run.Plan) ([]result.Fact, []result.Check, error) {
 			facts, err := scale.Measure(ctx, p, a, entries)
+			return facts, nil, err
+		},
+		Check: a.Check,
+	}
+}
+
+func capacityGroup(a *admitd.Admit) run.Group {
+	a.WithMemory(capacity.Memory).WithPolicy([]byte(capacity.Policy))
+	r, bull := redis.NewInMemory(), &capacity.BullMQ{}
+	return run.Group{
+		ID: "capacity", Title: "Jobs in a GiB", Rounds: 1,
+		Text: "One tenant schedules jobs in the lowest lane of one admit node until it is refused for lack of memory. The node has the\n" +
+			"`GOMEMLIMIT` that it chooses in a container of 1 GiB. The jobs are those of the [campaigns page](../docs/guides/campaigns.md), with keys such as\n" +
+			"`june/123456`, a category, a group, a route and `dedupe`, or plain jobs whose keys are UUIDs.\n\n" +
+			"BullMQ gets 250,000 jobs with such keys as their IDs, no data and no other options. Redis runs without an append-only file or a replica, and\n" +
+			"starts a background save before the last tenth of the jobs. BullMQ's figure is calculated: 1 GiB, divided by what each job adds\n" +
+			"to Redis's resident memory and to the pages that it copies during that save. A save while workers are busy can copy more.\n\n" +
+			"The two figures are different kinds of limit. BullMQ's fills the whole GiB: it keeps no room for other tenants or for failures.\n" +
+			"At admit's, the node still has room for other tenants' jobs, for failed attempts and for snapshots.",
+		Systems: []system.System{a, r, bull},
+		Measure: func(ctx context.Context, p *run.Plan) ([]result.Fact, []result.Check, error) {
+			facts, err := capacity.Measure(ctx, p, a, r, bull)
 			return facts, nil, err
 		},
 		Check: a.Check,

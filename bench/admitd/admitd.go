@@ -50,6 +50,7 @@ type Admit struct {
 	nodes     int
 	commit    string
 	core      string // to which the nodes are kept, or empty
+	memory    int64  // that each node is given, or 0 for all
 	delays    system.FlushDelays
 	advertise func(addr string) string // from where a node listens to where the others dial it
 	dir       string
@@ -74,6 +75,12 @@ func (a *Admit) WithPolicy(file []byte) *Admit {
 // WithAdvertised makes the nodes dial each other at advertise(listening address). Callers still connect directly.
 func (a *Admit) WithAdvertised(advertise func(addr string) string) *Admit {
 	a.advertise = advertise
+	return a
+}
+
+// WithMemory gives the nodes the GOMEMLIMIT that admitd chooses in a container of so many bytes. Nothing enforces the size.
+func (a *Admit) WithMemory(bytes int64) *Admit {
+	a.memory = bytes
 	return a
 }
 
@@ -151,6 +158,9 @@ func (a *Admit) launch(ctx context.Context) error {
 
 func (a *Admit) startNode(i int) (*system.Process, error) {
 	cmd := a.delays.Command(i, a.command(a.settings(i)).Args...)
+	if a.memory > 0 {
+		cmd.Env = append(cmd.Environ(), fmt.Sprint("GOMEMLIMIT=", a.memory/4*3))
+	}
 	return system.StartProcess(filepath.Join(a.dir, nodeName(i)+".log"), cmd)
 }
 

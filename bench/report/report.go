@@ -41,9 +41,13 @@ func (p page) group(g result.Group) {
 	for _, v := range g.Versions {
 		versions = append(versions, v.System+" ("+v.Version+")")
 	}
-	p.say("Measured %s on %s (%d cores, %d GB, Linux %s, %s), %d rounds of %v. Versions: %s.\nDisk fsync: p50 %v, p99 %v. Load average before the run: %.1f.",
+	rounds := fmt.Sprintf("%d rounds of %v", g.Rounds, time.Duration(g.Seconds*float64(time.Second)))
+	if g.Rounds == 1 && g.Seconds == 0 {
+		rounds = "in one run"
+	}
+	p.say("Measured %s on %s (%d cores, %d GB, Linux %s, %s), %s. Versions: %s.\nDisk fsync: p50 %v, p99 %v. Load average before the run: %.1f.",
 		g.At.Format(time.DateOnly), m.CPU, m.Cores, m.Memory>>20, m.Kernel, m.Go,
-		g.Rounds, time.Duration(g.Seconds*float64(time.Second)), strings.Join(versions, "; "),
+		rounds, strings.Join(versions, "; "),
 		g.Flush.P50.Round(time.Microsecond), g.Flush.P99.Round(time.Microsecond), g.Before)
 	if len(g.Rows) > 0 {
 		p.rows(g.Rows)
