@@ -34,6 +34,8 @@ const millionsPolicy = `pools:
 
 const (
 	emailsPerCall = 1000
+	// padding is enough log, in MiB, for three snapshots of a small state. The last one compacts the log.
+	padding = 200
 	// millionsLimit only catches hangs.
 	millionsLimit = 5 * time.Minute
 )
@@ -63,7 +65,7 @@ func TestMillionsOfEmailsOnDefaultNodes(t *testing.T) {
 	if *fullSize {
 		m.phase("install a snapshot over a full state", m.outrunFollower)
 	} else {
-		m.phase("outgrow the log", func() { m.padLog(200) })
+		m.phase("outgrow the log", func() { m.padLog(padding) })
 	}
 	var replaced *harness.Node
 	m.phase("replace a follower", func() { replaced = m.replaceFollower() })
@@ -300,11 +302,16 @@ func (m *millionsTrial) padLog(mebibytes int) {
 // outrunFollower makes a follower that holds the campaign install a snapshot. The leader keeps the log that it missed,
 // so the other follower must take over.
 func (m *millionsTrial) outrunFollower() {
-	leader, behind := m.cluster.Nodes[m.cluster.Leader()], m.cluster.Nodes[m.cluster.Follower()]
+	first := m.cluster.Leader()
+	leader, behind, other := m.cluster.Nodes[first], m.cluster.Nodes[(first+1)%members], m.cluster.Nodes[(first+2)%members]
 	m.kill(behind)
-	m.padLog(520) // at 512 MiB, a snapshot does not wait for its turn
-	for _, n := range m.cluster.Nodes {
-		harness.WaitFor(m.t, millionsLimit, "a snapshot to finish", func() bool { return n == behind || !n.HasUnfinishedSnapshot() })
+	m.padLog(padding)
+	// A log is compacted only behind the older of two snapshots, and those of a large state are far apart.
+	snapshots := func() int { return strings.Count(other.Output(), "took a snapshot") }
+	harness.WaitFor(m.t, millionsLimit, "a snapshot to finish", func() bool { return !other.HasUnfinishedSnapshot() })
+	for want := snapshots() + 2; snapshots() < want; {
+		m.padLog(8)
+		harness.WaitFor(m.t, millionsLimit, "a snapshot to finish", func() bool { return !other.HasUnfinishedSnapshot() })
 	}
 	m.kill(leader)
 	m.launchForSnapshot(behind)
