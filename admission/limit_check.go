@@ -14,7 +14,7 @@ func (c *limitCheck) checkKeyRoom(b *limit.Bucket) {
 	case c.need.seq == notWaiting && c.pool.keysFull(b):
 		c.noRoomForKey(b)
 	case c.full && !c.need.single && !c.pool.keysFull(b) && f.jobKeysFull(b): // only an explanation checks a job that is parked
-		standing := c.pool.memory.check(f.tenant.id, f.lane)
+		standing := f.jobStanding()
 		c.add(Cardinality, standing.limit(restPart, b.NewKeyBytes()), logtime.Never)
 	}
 }

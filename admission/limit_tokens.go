@@ -54,13 +54,6 @@ func (p *pool) keysFull(b *limit.Bucket) bool {
 	return isNew && b.Charge() > 0 && !p.roomForKeys(b, 1)
 }
 
-// jobKeysFull is keysFull for a job, which also waits while its tenant has no memory for the key. An Acquire is refused then.
-func (f *flow) jobKeysFull(b *limit.Bucket) bool {
-	p := f.lane.pool
-	return p.keysFull(b) || (p.memory.tight && p.featureLevel.has(splitBudget) && b.Charge() > 0 &&
-		!p.memory.hasRoom(f.tenant.id, f.lane, keyValueTable, b.NewKeyBytes()))
-}
-
 // grantable reports whether the usage fits into its buckets when they are full.
 func (f *flow) grantable(u *limit.Usage, now Instant) bool {
 	for b := range f.buckets(now).Buckets(limit.AllScopes, u) {

@@ -1,5 +1,7 @@
 package admission
 
+import "github.com/admitd/admit/admission/internal/limit"
+
 // This file holds back a tenant's claims when memory is short. A job's handler may take permits, and leave KEY values and
 // dedupe keys. If those Acquires were refused, the job would use up its attempts, so it is better not to start it.
 //
@@ -16,11 +18,32 @@ const (
 	memoryRechecks = 16
 )
 
-// claimsHeld reports whether the flow's jobs are held for lack of memory. A pool's only lane stops with the lower lanes,
-// because its handlers may take permits in a lower lane of another pool.
+// claimsHeld reports whether the flow's jobs are held for lack of memory.
 func (f *flow) claimsHeld() bool {
-	t, l := f.tenant, f.lane
-	return t.registered() && (t.row.claimsCapped || (t.row.awaitsMemory && (l.rank > 0 || len(l.pool.lanes) == 1)))
+	t := f.tenant
+	return t.registered() && (t.row.claimsCapped || (t.row.awaitsMemory && f.lane.jobsStopEarly()))
+}
+
+// jobsStopEarly reports whether the lane's jobs get the lower lanes' memory. Those of a pool's only lane do, because
+// their handlers and their tenant's users may take permits in another pool.
+func (l *lane) jobsStopEarly() bool { return l.rank > 0 || len(l.pool.lanes) == 1 }
+
+// jobStanding returns the tenant's standing for what the flow's jobs add when they run.
+func (f *flow) jobStanding() memoryCheck {
+	c := f.lane.pool.memory.check(f.tenant.id, nil)
+	c.lower = f.lane.jobsStopEarly()
+	return c
+}
+
+// jobKeysFull is keysFull for a job, which also waits while its tenant has a large backlog and no memory for the key.
+// Schedule checks only one job's keys, which bounds what a small backlog adds, so that always runs.
+func (f *flow) jobKeysFull(b *limit.Bucket) bool {
+	p := f.lane.pool
+	if full := p.keysFull(b); full || !p.memory.tight || !p.featureLevel.has(splitBudget) || b.Charge() == 0 {
+		return full
+	}
+	c := f.jobStanding()
+	return !c.fits(keyValueTable, b.NewKeyBytes()) && !c.fitsTable(jobTable, 0)
 }
 
 // afterClaim holds the tenant's other jobs back if it has no memory for the next.

@@ -243,3 +243,54 @@ func TestAnOutageDoesNotGrowAFullBacklog(t *testing.T) {
 		})
 	}
 }
+
+func TestJobsCannotAddKeyValuesWithoutEnd(t *testing.T) {
+	s := tellWithBudget(t)
+	s.untilRefused(func(id string) bool {
+		if s.plan(JobSpec{Tenant: "acme", Key: id, Category: "user", Keys: NewKeys(map[string]string{"user": id})})[0].Status != Scheduled {
+			return false
+		}
+		return s.release(s.poll(1)[0].Permit.Token).Result == LeaseReleased
+	})
+	if held := s.held("acme"); held > testBudget/2 {
+		t.Errorf("the tenant holds %d bytes", held)
+	}
+	s.wantServed("globex")
+}
+
+func TestAKeyedJobCanBePostponedWhenItsTenantIsFull(t *testing.T) {
+	s := tellWithBudget(t)
+	schedule := func(user string, after time.Duration) ScheduleStatus {
+		keys := NewKeys(map[string]string{"user": strings.Repeat(user, 60)})
+		return s.plan(JobSpec{Tenant: "acme", Key: "k", Category: "user", Keys: keys, Relative: true, DueIn: after})[0].Status
+	}
+	schedule("a", time.Hour)
+	s.untilRefused(s.logIns("acme"))
+	want(s, "the job with the same keys", schedule("a", 2*time.Hour), ScheduleReplaced)
+	want(s, "the job with other keys", schedule("b", 2*time.Hour), ScheduleShed)
+}
+
+func TestASmallBacklogRunsWithoutMemoryForItsKeyValues(t *testing.T) {
+	s := tellWithBudget(t)
+	s.plan(JobSpec{Tenant: "acme", Key: "k", Category: "user", Keys: NewKeys(map[string]string{"user": strings.Repeat("u", 200)}), Relative: true, DueIn: time.Second})
+	s.untilRefused(s.logIns("acme"))
+	s.untilRefused(s.acquires("acme", func(op *Acquire, _ string) { op.Category = "code" }))
+	s.wait(time.Second)
+	want(s, "claims", len(s.poll(1)), 1)
+}
+
+func TestAnOnlyLanesJobsLeaveMemoryForTheTopLanesOfOtherPools(t *testing.T) {
+	s := tellWithBudget(t)
+	policy := budgetPolicy()
+	policy.Lanes, policy.Categories = []LanePolicy{{Name: "bulk"}}, map[string]string{"user": "bulk"}
+	s.put(policy)
+	s.untilRefused(func(id string) bool {
+		if s.plan(JobSpec{Tenant: "acme", Key: id, Category: "user", Keys: NewKeys(map[string]string{"user": id})})[0].Status != Scheduled {
+			return false
+		}
+		return s.release(s.poll(1)[0].Permit.Token).Result == LeaseReleased
+	})
+	if n := s.untilRefused(s.logIns("acme")); n < 100 {
+		t.Errorf("the tenant got only %d more users", n)
+	}
+}
