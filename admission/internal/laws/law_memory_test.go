@@ -33,17 +33,17 @@ func fullNeighbourChangesNothing(t *trial) error {
 	return cmp.Or(plain.compare(plain.streams, before, after, 0), plain.compare(plain.streams, after, before, 0))
 }
 
-// hoard sets a budget, and schedules ever smaller jobs for the far future until the smallest is refused.
+// hoard sets a budget, and schedules jobs for the far future until one is refused. Each has a huge route of its own, so that
+// a few are enough.
 func hoard(l *leader) {
 	l.log(admission.SetMemoryBudget{Bytes: 256 << 20})
-	route := strings.Repeat("r", 1<<20)
-	for i := 0; route != ""; i++ {
-		job := admission.JobSpec{Tenant: "hoarder", Key: fmt.Sprint(i), Route: route, DueAt: l.wall() * 2}
+	routes := strings.Repeat("r", 1<<20)
+	for i := 0; ; i++ {
+		job := admission.JobSpec{Tenant: "hoarder", Key: fmt.Sprint(i), Route: routes[i:], DueAt: l.wall() * 2}
 		got := l.log(&admission.Schedule{Pool: l.pool.Name, Jobs: []admission.JobSpec{job}}).(*admission.ScheduleResult).Jobs[0]
 		if got.Reason == admission.QueueFull {
-			route = route[:len(route)/2]
-		} else {
-			l.must(got.Err)
+			return
 		}
+		l.must(got.Err)
 	}
 }
