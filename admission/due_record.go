@@ -122,11 +122,11 @@ func (e *dueJob) usualGiven() int64 {
 	return int64(e.first)
 }
 
-// unpack overwrites e with the job of a packed record.
-func (v *jobView) unpack(e *dueJob) {
+// unpack overwrites e with the job of a packed record. key is a copy of v.key.
+func (v *jobView) unpack(e *dueJob, key string) {
 	n, r, settings := &v.numbers, v.rest, v.store.settings.At(v.settings)
 	*e = dueJob{
-		ref: v.ref, kind: v.kind, packed: true, state: v.state, key: string(v.key), occurrence: v.occurrence, category: v.category,
+		ref: v.ref, kind: v.kind, packed: true, state: v.state, key: key, occurrence: v.occurrence, category: v.category,
 		queue: v.queue, first: v.at.first, seq: v.at.seq, due: v.due, delayed: flagDelayed.in(n[numFlags]),
 		retry: settings.retry, dedupe: settings.dedupe, relative: settings.relative,
 		attempts: int32(n[numAttempts]), maxAttempts: settings.retry.Attempts() + int32(n[numMaxAttempts]), givenAttempts: int16(n[numGivenAttempts]),

@@ -5,6 +5,7 @@ import (
 	"cmp"
 	"encoding/binary"
 	"iter"
+	"strings"
 
 	"github.com/admitd/admit/admission/internal/slab"
 )
@@ -108,11 +109,24 @@ func (s *jobStore) from(name jobName) iter.Seq[*jobView] {
 	}
 }
 
+const keyChunkBytes = 8 << 10
+
 // all yields every job, for a caller that keeps none.
 func (s *jobStore) all(yield func(*dueJob) bool) {
 	var room dueJob
+	var keys strings.Builder // one allocation serves many keys
 	for v := range s.from(jobName{}) {
-		if !yield(v.jobIn(&room)) {
+		e := v.row
+		if e == nil {
+			if keys.Len()+len(v.key) > keys.Cap() {
+				keys.Reset()
+				keys.Grow(keyChunkBytes)
+			}
+			keys.Write(v.key)
+			e = &room
+			v.unpack(e, keys.String()[keys.Len()-len(v.key):])
+		}
+		if !yield(e) {
 			return
 		}
 	}

@@ -52,7 +52,7 @@ func (v *jobView) jobIn(room *dueJob) *dueJob {
 	if v.row != nil {
 		return v.row
 	}
-	v.unpack(room)
+	v.unpack(room, string(v.key))
 	return room
 }
 

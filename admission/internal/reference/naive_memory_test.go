@@ -16,8 +16,8 @@ func (n *naive) setBudget(op admission.SetMemoryBudget) {
 // filledLimits is a pool's limits with the documented defaults.
 func filledLimits(l admission.LimitsPolicy, budget int64) admission.LimitsPolicy {
 	if l.Entries == 0 {
-		l.Entries = max(10_000_000, budget/512)
-		l.EntriesPerTenant = orElse(l.EntriesPerTenant, max(1_000_000, budget/512))
+		l.Entries = max(10_000_000, budget/64)
+		l.EntriesPerTenant = orElse(l.EntriesPerTenant, max(1_000_000, budget/64))
 	}
 	tenants := max(100_000, budget/512)
 	l.EntriesPerTenant = orElse(l.EntriesPerTenant, max(l.Entries/10, 1))
@@ -29,7 +29,7 @@ func filledLimits(l admission.LimitsPolicy, budget int64) admission.LimitsPolicy
 	l.NewTenantsPerSecond = orElse(l.NewTenantsPerSecond, tenants/100)
 	l.TenantRows = orElse(l.TenantRows, tenants)
 	l.PausedGroups = orElse(l.PausedGroups, 10_000)
-	l.DedupeKeys = orElse(l.DedupeKeys, max(1_000_000, budget/128))
+	l.DedupeKeys = orElse(l.DedupeKeys, max(1_000_000, budget/32))
 	l.Shares = orElse(l.Shares, 10_000)
 	l.Keys = orElse(l.Keys, max(2_000_000, budget/128))
 	return l
