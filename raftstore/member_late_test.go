@@ -38,7 +38,13 @@ func TestALateVoterCountsAgainOnlyAfterAFasterWrite(t *testing.T) {
 		markLate(leader, followers[0])
 		return !leader.keepsUp(id) && !leader.dependable(id)
 	})
-	c.eventually("it counts again", func() bool { return leader.keepsUp(id) && leader.index() > before })
+	c.eventually("it counts again", func() bool {
+		counts := leader.keepsUp(id)
+		if counts && leader.running().LastIndex() == before { // the response to an earlier write was still on its way
+			markLate(leader, followers[0])
+		}
+		return counts && leader.index() > before
+	})
 }
 
 func TestRemovalNeedsAVoterThatHasStoredThisTerm(t *testing.T) {
