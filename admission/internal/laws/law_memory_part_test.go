@@ -54,7 +54,7 @@ func (h *hoarders) name() string {
 }
 
 func (h *hoarders) schedule(tenant, lane string) bool {
-	job := admission.JobSpec{Tenant: tenant, Key: h.name(), Category: lane, Relative: true}
+	job := admission.JobSpec{Tenant: tenant, Key: fmt.Sprintf("%0128s", h.name()), Category: lane, Relative: true} // so fewer fill the budget
 	return h.log(&admission.Schedule{Pool: poolName, Jobs: []admission.JobSpec{job}}).(*admission.ScheduleResult).Jobs[0].Status == admission.Scheduled
 }
 
