@@ -234,7 +234,8 @@ func (s *State) scanDead(pool string, f DeadFilter, limit int, from DeadCursor) 
 		}
 		scanned++
 		from.After = next.at.seq
-		if s.due.jobs.view(next.ref, &letter); f.selects(&letter) {
+		s.due.jobs.view(next.ref, &letter)
+		if f.selects(&letter) {
 			v.found = append(v.found, letter.job())
 		}
 	}

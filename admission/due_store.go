@@ -102,7 +102,8 @@ func (s *jobStore) from(name jobName) iter.Seq[*jobView] {
 		c := s.last
 		s.seek(&c, name)
 		for ref := range s.byKey.From(c) {
-			if s.view(ref, &v); (s.stop != nil && s.stop()) || !yield(&v) {
+			s.view(ref, &v)
+			if (s.stop != nil && s.stop()) || !yield(&v) {
 				return
 			}
 		}

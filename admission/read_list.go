@@ -151,7 +151,8 @@ func (p *poolImage) scanDeadLetters(from jobName, visit func(*jobView) bool) {
 	slices.SortFunc(refs, jobs.compareNames)
 	var v jobView
 	for _, ref := range refs {
-		if jobs.view(ref, &v); !visit(&v) {
+		jobs.view(ref, &v)
+		if !visit(&v) {
 			return
 		}
 	}
