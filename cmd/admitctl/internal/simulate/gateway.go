@@ -105,7 +105,7 @@ func (g *gateway) countTaken(take *admission.Take, res *admission.TakeResult) {
 		for n := range take.Parts {
 			if tokens := partCharge(&take.Parts[n], b); b.Scope == admission.ScopePool && tokens > 0 && res.Held[n] == nil {
 				l.taken[i] += tokens
-				l.spend(i, tokens)
+				l.spend(i, "", tokens)
 			}
 		}
 	}

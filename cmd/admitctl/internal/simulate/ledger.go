@@ -109,7 +109,7 @@ type tenantLane struct {
 func newLedger(r *run, p *admission.PoolPolicy) *ledger {
 	l := &ledger{
 		run: r, policy: p, name: p.Name, byName: map[string]*lane{}, tenants: map[string]*tenant{}, limits: map[string][]limitFrom{},
-		jobs: map[string]*job{}, taken: make([]int64, len(p.Buckets)), spans: newSpans(len(p.Buckets)), peaks: map[admission.Reason]int64{},
+		jobs: map[string]*job{}, taken: make([]int64, len(p.Buckets)), spans: rateCheck{tanks: map[tankID]*tank{}}, peaks: map[admission.Reason]int64{},
 	}
 	l.buckets, l.bucketIndex = make([]poolBucket, len(p.Buckets)), map[string]int{}
 	for i, b := range p.Buckets {

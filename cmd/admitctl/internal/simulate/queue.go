@@ -84,7 +84,7 @@ func (t *tenant) settle() {
 	}
 }
 
-// recheck calls settle for the tenants in l.held, whose blocked work may have become eligible with time.
+// recheck calls settle for the tenants in l.held, whose eligible work may have changed with time or with others' grants.
 func (l *ledger) recheck() {
 	held := l.held
 	l.held = nil
@@ -94,7 +94,7 @@ func (l *ledger) recheck() {
 	}
 }
 
-// count counts the queue's eligible work, and reports whether time may make more of it eligible.
+// count counts the queue's eligible work, and reports whether that may change without an event for its tenant.
 func (q *queue) count() (timed bool) {
 	var due, waiting int64
 	blocked := false
@@ -102,6 +102,7 @@ func (q *queue) count() (timed bool) {
 		if s.queued.Len() == 0 || s.load.stuck || q.room(s.stream.by == nil) == 0 {
 			continue
 		}
+		timed = timed || s.load.needsSharedValue()
 		switch n, holdsOthers := s.eligible(); {
 		case n == 0:
 			timed, blocked = true, blocked || holdsOthers
@@ -189,7 +190,7 @@ func (j *job) shortage() (short, holdsOthers bool) {
 		case b.Refill == 0 && !l.policy.Buckets[i].Concurrent && b.Left < n:
 			return true, false
 		case b.AllTenants:
-			short = true // other tenants can take the value's tokens, or be ahead on it, at any time
+			short = short || b.Left < l.queuedDemand(i) // any tenant's work may be ahead on the value
 		case b.Scope == admission.ScopeKey:
 			// With several keys, an earlier job that waits for another key has its cost set aside.
 			short = short || b.Left < s.ownDemand(i)+n*int64(min(len(s.stream.keys)-1, 1))
@@ -198,6 +199,24 @@ func (j *job) shortage() (short, holdsOthers bool) {
 		}
 	}
 	return short, holdsOthers
+}
+
+// queuedDemand returns the tokens of a bucket that all queued work needs together.
+func (l *ledger) queuedDemand(bucket int) (n int64) {
+	for _, d := range l.loads {
+		n += d.queued * d.charges[bucket]
+	}
+	return n
+}
+
+// needsSharedValue reports whether the load takes from an all_tenants bucket, which other tenants can empty at any time.
+func (d *load) needsSharedValue() bool {
+	for i, n := range d.charges {
+		if n > 0 && d.track.lane.ledger.policy.Buckets[i].AllTenants {
+			return true
+		}
+	}
+	return false
 }
 
 // ownDemand returns the tokens of a bucket that the tenant's first jobs need together: one job for each of its

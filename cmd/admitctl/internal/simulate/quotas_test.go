@@ -53,7 +53,16 @@ expect:
 - grants: {tenant: a, between: [199, 210]}
 - grants: {tenant: b, between: [199, 210]}
 - grants: {tenant: d, between: [500, 500]}
+- bucket_bound: true
 - idle_slot_time: {at_most: 0s}`},
+		"work on a value with tokens to spare is audited": {`
+  max_active: 2
+  buckets: [{name: host, scope: KEY, key: host, all_tenants: true, capacity: 1000, refill: 1000, period: 1s}]`, `
+streams: [{name: s, tenants: [a, b], keys: {host: x}, arrivals: {burst: {count: 50}}, work: 200ms}]
+workers: [{name: w, kind: long_poll, count: 4, max_items: 1}]
+expect:
+- fair_bound: true
+- bucket_bound: true`},
 		"a window resets at its boundary": {`
   buckets: [{name: b, scope: POOL, capacity: 10, window: MONTH, time_zone: Europe/Berlin}]`, `
 start: 2030-01-31T22:59:30Z

@@ -64,8 +64,8 @@ func TestRandomPolicies(t *testing.T) {
 type generator struct {
 	*rand.Rand
 	lanes []string
-	// leavesTokens means that the pool has protect or a lane has leave_tokens, which rules out a min_share from there on.
-	leavesTokens bool
+	// protect rules out a min_share. sharesValue means that a bucket has all_tenants, which only one key may.
+	protect, sharesValue bool
 	// batched are the lanes with batches, whose due entries have no costs.
 	batched map[string]bool
 	// shared means that sidecars may lease the tokens of every bucket.
@@ -98,7 +98,7 @@ func (g *generator) policy() string {
 	if unit == "TIME" {
 		slots = max(slots, 4)
 	}
-	g.shared, g.leavesTokens = !protect && g.IntN(10) == 0, protect
+	g.shared, g.protect = !protect && g.IntN(10) == 0, protect
 	var b strings.Builder
 	fmt.Fprintf(&b, "pools:\n- name: p\n  permit_ttl: 2s\n  retry: {max_attempts: 3, base: 100ms}\n  fairness: {unit: %s, protect: %t}\n",
 		unit, protect)
@@ -140,6 +140,9 @@ func (g *generator) bucket(i int) string {
 	case "KEY":
 		g.keys = append(g.keys, name)
 		text += ", key: " + name
+		if !g.sharesValue && g.IntN(2) == 0 {
+			text, g.sharesValue = text+", all_tenants: true", true
+		}
 	}
 	refill := fmt.Sprintf(", capacity: %d, refill: %d, period: 1s", pick(g, 20, 50, 50, 5000), pick(g, 10, 40, 150))
 	switch kind := g.IntN(12); {
@@ -174,10 +177,8 @@ func (g *generator) lane(rank, slots int) string {
 	if slots > 0 {
 		text += g.maybe(25, "leave_slots: %d", rank)
 	}
-	if leave := g.maybe(25, "leave_tokens: {%s: %d}", pick(g, g.buckets...), 3*rank); leave != "" {
-		text, g.leavesTokens = text+leave, true
-	}
-	if !g.leavesTokens {
+	text += g.maybe(25, "leave_tokens: {%s: %d}", pick(g, g.buckets...), 3*rank)
+	if !g.protect {
 		text += g.maybe(50, "min_share: %d", pick(g, 10, 40))
 	}
 	return text + g.maybe(15, "yield: {above: 10, resume: 2}")

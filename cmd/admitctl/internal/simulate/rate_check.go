@@ -6,17 +6,23 @@ import (
 	"github.com/admitd/admit/admission"
 )
 
-// rateCheck checks bucket_bound: no interval may spend more of a POOL bucket than its capacity plus the
+// rateCheck checks bucket_bound: no interval may spend more of a POOL bucket, or of a value that all tenants share, than its capacity plus the
 // interval's refill. Each bucket is modeled as a leaky tank. Spent tokens fill it, it drains at the
 // refill rate, and it must never exceed the capacity. The tank of a sliding bucket drops each token
 // one period after it was spent, and that of a window bucket is emptied for each new window.
 type rateCheck struct {
-	tanks []tank
+	tanks map[tankID]*tank
 	// over describes the first overflow, or is empty. spent counts the calls to ledger.spend.
 	over  string
 	spent int64
 	// fullest is the highest ratio of any tank's level to its capacity.
 	fullest float64
+}
+
+// tankID names a bucket by its index, and a value of it if it has all_tenants.
+type tankID struct {
+	bucket int
+	value  string
 }
 
 type tank struct {
@@ -35,14 +41,27 @@ type spending struct {
 	tokens int64
 }
 
-func newSpans(buckets int) rateCheck { return rateCheck{tanks: make([]tank, buckets)} }
+// sharedByTenants reports whether bucket_bound covers the bucket.
+func sharedByTenants(b *admission.BucketPolicy) bool {
+	return b.Scope == admission.ScopePool || b.AllTenants
+}
+
+// tank returns the tank of the i-th bucket for a request with these keys.
+func (l *ledger) tank(i int, keys admission.Keys) *tank {
+	id := tankID{bucket: i}
+	id.value, _ = keys.Get(l.policy.Buckets[i].Key)
+	if l.spans.tanks[id] == nil {
+		l.spans.tanks[id] = &tank{}
+	}
+	return l.spans.tanks[id]
+}
 
 // slack is the tolerance for floating-point rounding in a tank's level.
 const slack = 1e-6
 
 // spend adds spent tokens to the i-th bucket's tank, and records an overflow.
-func (l *ledger) spend(i int, tokens int64) {
-	b, t, now := &l.policy.Buckets[i], &l.spans.tanks[i], l.run.now
+func (l *ledger) spend(i int, keys admission.Keys, tokens int64) {
+	b, t, now := &l.policy.Buckets[i], l.tank(i, keys), l.run.now
 	switch {
 	case b.Sliding:
 		for ; len(t.inSpan) > 0 && now.Sub(t.inSpan[0].at) >= b.Period; t.inSpan = t.inSpan[1:] {
@@ -66,8 +85,9 @@ func (l *ledger) spend(i int, tokens int64) {
 
 // unspend removes refunded tokens from the tank of a window, one_shot or concurrent bucket, unless the
 // tank has been emptied since they were spent.
-func (l *ledger) unspend(i int, tokens int64, spentAt admission.Instant) {
-	if t := &l.spans.tanks[i]; spentAt >= t.opened {
+func (l *ledger) unspend(i int, keys admission.Keys, tokens int64, spentAt admission.Instant) {
+	t := l.tank(i, keys)
+	if spentAt >= t.opened {
 		t.level -= float64(tokens)
 	}
 }

@@ -100,15 +100,15 @@ func (v keyValues) at(n int64) string {
 	return ""
 }
 
-// charge records the tokens that a grant takes from the POOL buckets. A shadow grant's tokens count as
+// charge records the tokens that a grant takes from the buckets that tenants share. A shadow grant's tokens count as
 // taken in the report, but not for bucket_bound, because the engine did not deduct them.
 func (l *ledger) charge(u jobUsage, shadow bool) {
 	for i := range l.policy.Buckets {
-		if b := &l.policy.Buckets[i]; b.Scope == admission.ScopePool {
+		if b := &l.policy.Buckets[i]; sharedByTenants(b) {
 			estimate, settled := u.charge(b)
 			l.taken[i] += estimate
 			if estimate > 0 && !shadow {
-				l.spend(i, min(estimate, settled)) // a later refund counts as if those tokens were never spent
+				l.spend(i, u.keys, min(estimate, settled)) // a later refund counts as if those tokens were never spent
 			}
 		}
 	}
@@ -124,13 +124,13 @@ func (l *ledger) correct(h *hold, op *admission.Release) {
 	}
 	for i := range l.policy.Buckets {
 		b := &l.policy.Buckets[i]
-		if b.Scope != admission.ScopePool || b.Concurrent {
+		if !sharedByTenants(b) || b.Concurrent {
 			continue
 		}
 		estimate, settled := u.charge(b)
 		if unspent && b.Period == 0 {
 			if !h.shadow {
-				l.unspend(i, min(estimate, settled), h.granted)
+				l.unspend(i, u.keys, min(estimate, settled), h.granted)
 			}
 			settled = 0
 		}
@@ -138,14 +138,14 @@ func (l *ledger) correct(h *hold, op *admission.Release) {
 	}
 }
 
-// returnHeld returns an ended permit's tokens to the concurrent POOL buckets.
+// returnHeld returns an ended permit's tokens to the concurrent buckets that tenants share.
 func (l *ledger) returnHeld(h *hold) {
 	u := h.job.usage()
 	l.countHeld(u, -1)
 	for i := range l.policy.Buckets {
-		if b := &l.policy.Buckets[i]; b.Concurrent && b.Scope == admission.ScopePool && !h.shadow {
+		if b := &l.policy.Buckets[i]; b.Concurrent && sharedByTenants(b) && !h.shadow {
 			n, _ := u.charge(b)
-			l.unspend(i, n, h.granted)
+			l.unspend(i, u.keys, n, h.granted)
 		}
 	}
 }
