@@ -65,8 +65,9 @@ func (tr *track) lingersUntil(now Wall) Wall {
 	return since.Add(l.batch.Linger)
 }
 
-// noteShortCalls makes a kind of job linger again after a call that lacked jobs while a tenant's bucket held some back.
-// Such a backlog looks large and old, so each token that it regains would otherwise spend a whole call.
+// noteShortCalls makes a kind of job linger again after a call that had room for more jobs than were due. A retry, or a job
+// that a bucket or a lock has held back, looks old, so each would otherwise spend a whole call. Jobs that were left for lack of
+// the pool's tokens do not linger, or lower lanes would take those.
 func (q *poll) noteShortCalls(now Wall) {
 	if q.tenant != nil || q.full() || q.cut || len(q.cycled) > 0 {
 		return
@@ -74,10 +75,11 @@ func (q *poll) noteShortCalls(now Wall) {
 	for _, c := range q.filling {
 		l := c.flow.lane
 		kind := l.categoryTrack(c.Category).kind
-		rateHolds := func(tr *track) bool {
-			return tr.kind == kind && tr.held[TenantRate].jobs+tr.held[KeyRate].jobs > 0
+		short := !slices.ContainsFunc(l.busy, func(tr *track) bool { return tr.kind == kind && tr.dueDepth > 0 })
+		if !l.pool.featureLevel.has(lingerAfterShortCalls) {
+			short = l.legacyRateHolds(kind)
 		}
-		if l.batch.Linger > 0 && slices.ContainsFunc(l.busy, rateHolds) {
+		if l.batch.Linger > 0 && short {
 			kind.shortCallAt = now
 		}
 	}

@@ -331,3 +331,33 @@ func TestRefusedRecipientDelaysOthersBriefly(t *testing.T) {
 	}
 	want(t, "sent in 20 s", sent, 99)
 }
+
+// The job fails at once each time, and looks as old as its first due time.
+func TestRetriesWaitForTheirBatch(t *testing.T) {
+	for level, wanted := range map[FeatureLevel]int{Level10: 30, Level11: 3} {
+		p := mailing(BatchPolicy{Shared: true, Linger: time.Second})
+		p.Retry = RetryPolicy{Base: time.Millisecond, Max: time.Millisecond, MaxAttempts: 100}
+		s := tellAt(t, level, p)
+		s.scheduleEach("a")
+		s.wait(time.Second)
+		calls := 0
+		for range 30 {
+			claims := s.claimCalls(50)
+			calls += len(claims)
+			s.releaseEach(claims, with(OutcomeFailed))
+			s.restoreFromSnapshot()
+			s.wait(100 * time.Millisecond)
+		}
+		want(t, fmt.Sprint("calls at level ", level), calls, wanted)
+	}
+}
+
+func TestJobsThatLackThePoolsTokensDoNotLinger(t *testing.T) {
+	p := mailing(BatchPolicy{Shared: true, Linger: time.Second})
+	p.Buckets = []BucketPolicy{{Name: "mails", Scope: ScopePool, Capacity: 2, Refill: 20, Period: time.Second}}
+	s := tell(t, p)
+	s.scheduleEach("aaaaaaaa")
+	want(t, "the first call", callsOf(s.claimCalls(9)), "a0 a1")
+	s.wait(100 * time.Millisecond)
+	want(t, "the next", callsOf(s.claimCalls(9)), "a2 a3")
+}

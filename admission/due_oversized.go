@@ -89,7 +89,7 @@ func (t *tenant) fitsEverywhere(cost int64, now Instant) bool {
 		if b.PerPermit() {
 			n = 1
 		}
-		if b.TooSmall(n, lowest.leave(&b)) {
+		if b.TooSmall(n, lowest.reserved(&b)) {
 			return false
 		}
 	}

@@ -91,6 +91,9 @@ type owing struct {
 	// tokens are the scarce buckets that its work needs, and overdrawn those of which it has had more than its share.
 	tokens, overdrawn limit.Mask
 	slots             bool
+	// reserves are the buckets in which it ignores its leave_tokens. Higher lanes would otherwise wait behind it until their
+	// own reserve had filled.
+	reserves limit.Mask
 }
 
 // covers reports whether the lane is owed a grant in the track.
@@ -115,6 +118,14 @@ func (l *lane) owing() (o owing, all bool) {
 	}
 	if !some {
 		return owing{}, false
+	}
+	if p := l.pool; p.featureLevel.has(shareReserves) {
+		for b := range p.buckets.View(m.since).All(limit.PoolScope) {
+			owedTokens := sharedByTokens(&b) && m.scarce.Has(&b) && !o.overdrawn.Has(&b)
+			if l.reserved(&b) > 0 && (owedTokens || (b.Concurrent() && o.slots)) {
+				o.reserves.Add(&b)
+			}
+		}
 	}
 	return o, all
 }
@@ -205,6 +216,7 @@ func (s *State) noteScarcity(p *pool) bool {
 	var scarce limit.Mask
 	var needed [2 * MaxLanes]limit.Mask
 	s.walk(p, nil, &s.fair.passed, s.t, func(h head) bool {
+		h.lacks = h.lacks.Or(h.needsReserves(s.t))
 		scarce = scarce.Or(h.lacks.Or(h.stuck).AndNot(p.buckets.Concurrent())) // a paused rate is scarce when it resumes
 		if rank := h.Flow.lane.rank; !h.lacksSlot {
 			needed[rank] = needed[rank].Or(h.lacks).Or(h.keeps)
@@ -216,6 +228,20 @@ func (s *State) noteScarcity(p *pool) bool {
 		l.minShare.scarce, l.minShare.wanted = scarce, scarce.And(needed[l.rank])
 	}
 	return p.orderLanes()
+}
+
+// needsReserves returns the buckets in which the head fits only because its lane is owed their reserve. They are still scarce.
+func (h *head) needsReserves(now Instant) (needs limit.Mask) {
+	l := h.Flow.lane
+	if l.minShare == nil || !l.minShare.owed.reserves.Any() {
+		return needs
+	}
+	for b := range l.buckets(now).Buckets(limit.PoolScope, &h.usage) {
+		if b.Charge() > 0 && l.minShare.owed.reserves.Has(&b) && !b.Gives(b.Charge(), l.reserved(&b)) {
+			needs.Add(&b)
+		}
+	}
+	return needs
 }
 
 // endShares ends a log entry. Takes and token leases come after the dispatch, and may be all that competes with an owed

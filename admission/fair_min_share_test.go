@@ -124,3 +124,54 @@ func TestADrainingLaneHasNoShare(t *testing.T) {
 	s.poll(10)
 	want(t, "urgent jobs running", s.Runnable(s.t, "p")[0].Running, 10)
 }
+
+func TestExplainNamesALaneThatIsOwedAValue(t *testing.T) {
+	s := tell(t, withMinShare(PoolPolicy{Buckets: []BucketPolicy{hostBucket(1)}}, 10))
+	ask := func(category string) *Acquire {
+		return &Acquire{Pool: "p", Tenant: category, Category: category, Cost: 1, Keys: onHost("x"), MaxWait: time.Hour, RateOnly: true}
+	}
+	s.do(ask("h"), ask("h"), ask("h"), ask("l"), ask("l"))
+	s.wait(hostGap)
+	for _, st := range []*State{s.State, restored(t, s.State)} {
+		e, _ := st.Explain(s.t, s.w, &ExplainQuery{Request: *ask("h")})
+		want(t, "ahead of urgent work", fmt.Sprint(e.Reserved.Lane, e.Reserved.MinShare), "low10")
+	}
+	s.wait(hostGap)
+	want(t, "the next grant", s.Ended()[0].Result.Decision.Permit.Lane, "low")
+	e, _ := s.Explain(s.t, s.w, &ExplainQuery{Request: *ask("h")})
+	want(t, "ahead after it", fmt.Sprint(e.Reserved.Lane, e.Reserved.MinShare), "high0")
+}
+
+func leavingTokens() PoolPolicy {
+	p := withMinShare(PoolPolicy{Name: "p", Buckets: perSecond(ScopePool, 10)}, 10)
+	p.Lanes[1].LeaveTokens = map[string]int64{"rate": 4}
+	return p
+}
+
+func TestWorkThatNeedsTheReserveNeverFits(t *testing.T) {
+	s := tell(t, leavingTokens())
+	s.acquire(&Acquire{Pool: "p", Tenant: "a", Category: "h", Cost: 10})
+	s.acquire(&Acquire{Pool: "p", Tenant: "b", Category: "l", Cost: 6, MaxWait: time.Hour})
+	s.wait(time.Second)
+	want(t, "the lane may take its reserve", s.pool().lane("low").minShare.owed.reserves.Any(), true)
+	want(t, "larger work", s.acquire(&Acquire{Pool: "p", Tenant: "c", Category: "l", Cost: 7, MaxWait: time.Hour}).Shed.Reason, NeverGrantable)
+}
+
+func TestLevel10RefusesAShareBesideAReserve(t *testing.T) {
+	s := tellAt(t, Level10, PoolPolicy{})
+	want(t, "error", s.policyError(AnyRevision, leavingTokens()), PolicyInvalid)
+}
+
+func TestWaitersInALineAreChargedAcrossTheUpgrade(t *testing.T) {
+	s := tellAt(t, Level10, PoolPolicy{Buckets: []BucketPolicy{hostBucket(1)}})
+	for range 3 {
+		s.fetch("a", "x", time.Minute)
+	}
+	before := s.pool().holdings.waiters
+	s.do(Upgrade{Level: Level11})
+	want(t, "added", s.pool().holdings.waiters-before, 2*valueShareBytes)
+	want(t, "after a restore", restored(t, s.State).pools.byName("p").holdings.waiters, s.pool().holdings.waiters)
+	s.wait(hostGap)
+	s.wait(hostGap)
+	want(t, "at the end", s.pool().holdings.waiters, 0)
+}

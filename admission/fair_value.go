@@ -2,6 +2,7 @@ package admission
 
 import (
 	"cmp"
+	"slices"
 
 	"github.com/admitd/admit/admission/internal/collection"
 	"github.com/admitd/admit/admission/internal/limit"
@@ -10,8 +11,8 @@ import (
 
 // A KEY bucket with all_tenants has one row for each value, such as a host, whatever the tenant. If the work for a busy
 // value stayed in the fair queues, each token would wake every tenant, and all but one would be parked again. So work
-// that such a bucket refuses is parked in the value's line, which has a fair order of its own: lanes by rank, a lane's
-// tenants by weighted turn, and a tenant's work by arrival.
+// that such a bucket refuses is parked in the value's line, which has a fair order of its own: lanes by rank, unless
+// one is owed its min_share, a lane's tenants by weighted turn, and a tenant's work by arrival.
 //
 // When the bucket has tokens for the first work in that order, the line gives it a "ticket" (see fair_value_ticket.go). The work
 // returns to its flow, and competes for everything else as usual. While any work waits in the line, only work with a ticket
@@ -53,6 +54,7 @@ type valueLine struct {
 	changed bool
 	// served is the TicketRow.Issued of the latest ticket that led to a grant.
 	served Instant
+	shares valueShares
 }
 
 // laneLine is one lane's part of a valueLine.
@@ -233,7 +235,8 @@ func (h *head) noteReturnToLine(now Instant) {
 func (v *valueLines) lineOf(b *limit.Bucket) *valueLine { return v.byValue[keyID{b.Key(), b.Value()}] }
 
 // behindOnValue reports whether n must leave the tokens that it asks of an all_tenants bucket to the work in its line.
-// Work with a ticket leaves them only to higher lanes. A bucket that has tokens to spare is not blamed for another; see spares.
+// Work with a ticket leaves them only to higher lanes and to the holds of owed lanes, and to nobody if its own lane is owed.
+// A bucket that has tokens to spare is not blamed for another; see spares.
 func (f *flow) behindOnValue(n *need, b *limit.Bucket, asked int64, now Instant) bool {
 	v := &f.lane.pool.values
 	line, rank := v.lineOf(b), f.lane.rank
@@ -241,14 +244,21 @@ func (f *flow) behindOnValue(n *need, b *limit.Bucket, asked int64, now Instant)
 		return false
 	}
 	if seat := v.turns[turnID{line.in(f.lane), f.tenant}].seat(f, n.source()); seat != nil && seat.ticket != 0 && seat.ticket == n.keyOrder() {
+		if line.owes(f.lane) {
+			return false
+		}
 		rank--
 	} else if seat != nil && seat.parked > 0 {
 		return !v.spares(line, b, asked, now)
 	}
-	if first := line.firstWaiting(); first != nil && first.lane.rank <= rank {
+	ticketed := rank < f.lane.rank
+	ahead := func(in *laneLine) bool {
+		return (in.waiting > 0 && in.lane.rank <= rank) || (!ticketed && in.owedTicket())
+	}
+	if slices.ContainsFunc(line.lanes, ahead) {
 		return !v.spares(line, b, asked, now)
 	}
-	kept := line.kept(b, f.lane.rank, rank < f.lane.rank)
+	kept := line.kept(b, f.lane.rank, ticketed)
 	kept += withheld(b, line.pacedUntil(b, f.lane.rank), now)
 	return kept > 0 && b.Shortage(asked, kept) != limit.None
 }
@@ -281,10 +291,17 @@ func (l *valueLine) in(of *lane) *laneLine {
 // front returns a search key that is before all of the lane's turns.
 func (l *laneLine) front() *turn { return &turn{turnID: turnID{in: l}} }
 
-// firstWaiting returns the highest lane that has a waiting turn, or nil.
+// firstWaiting returns the lane that gets the next ticket, or nil: the highest that is owed one, or else the highest that
+// has a waiting turn.
 func (l *valueLine) firstWaiting() (first *laneLine) {
+	place := func(in *laneLine) int {
+		if in.owedTicket() {
+			return in.lane.rank - 2*MaxLanes
+		}
+		return in.lane.rank
+	}
 	for _, in := range l.lanes {
-		if in.waiting > 0 && (first == nil || in.lane.rank < first.lane.rank) {
+		if in.waiting > 0 && (first == nil || place(in) < place(first)) {
 			first = in
 		}
 	}
@@ -292,13 +309,13 @@ func (l *valueLine) firstWaiting() (first *laneLine) {
 }
 
 // kept returns the tokens that tickets hold in a bucket from work in the lane with that rank. Work that has a ticket itself
-// leaves none to its own lane.
+// leaves none to its own lane. The tickets of an owed lane hold theirs from higher lanes too.
 func (l *valueLine) kept(b *limit.Bucket, rank int, ticketed bool) (tokens int64) {
 	for _, in := range l.lanes {
 		if in.lane.rank < rank {
 			tokens += in.kept[keptIn{b.Name(), true}]
 		}
-		if in.lane.rank < rank || (in.lane.rank == rank && !ticketed) {
+		if in.goesBefore(rank) || (in.lane.rank == rank && !ticketed) {
 			tokens += in.kept[keptIn{b.Name(), false}]
 		}
 	}

@@ -44,9 +44,12 @@ func (w keyedWork) indexInLine(n int) {
 		of := keptIn{bucket, ticket.Yields}
 		putIn(&t.in.kept, of, t.in.kept[of]+int64(n)*tokens)
 	}
-	if w.queue != nil {
-		f.tenant.chargeJobs(int64(n)*valueLineBytes, int64(n)*valueLineBytes)
-	} else {
+	switch {
+	case w.queue != nil:
+		f.tenant.chargeJobs(int64(n)*(valueLineBytes+valueShareBytes), int64(n)*valueLineBytes)
+	case f.lane.pool.featureLevel.has(shareValues):
+		f.tenant.chargeWaiters(int64(n) * (valueLineBytes + valueShareBytes))
+	default:
 		f.tenant.chargeWaiters(int64(n) * valueLineBytes)
 	}
 	t.seats = slices.DeleteFunc(t.seats, func(s lineSeat) bool { return s.parked == 0 && s.ticket == 0 })
@@ -68,7 +71,7 @@ func (v *valueLines) turnFor(w keyedWork, key string) *turn {
 		line = &valueLine{keyID: id, num: v.nums, at: logtime.Never}
 		putIn(&v.byValue, id, line)
 		if stored, ok := v.rows.Get(line.row()); ok {
-			line.served = Instant(stored.Tag)
+			line.served, line.shares = Instant(stored.Tag), valueShares{stored.Credits, stored.Owed, Instant(stored.Seq)}
 			v.setTimer(line, stored.At)
 		}
 		v.rows.Set(line.row())

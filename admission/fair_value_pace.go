@@ -47,15 +47,15 @@ func (v *valueLines) setPace(in *laneLine, to linePace) {
 	}
 }
 
-// aboveOthers reports whether a lower lane has work in the line.
+// aboveOthers reports whether a lower lane has work in the line, or any other while this one is owed.
 func (l *laneLine) aboveOthers() bool {
-	return slices.ContainsFunc(l.line.lanes, func(other *laneLine) bool { return other.lane.rank > l.lane.rank })
+	return slices.ContainsFunc(l.line.lanes, func(other *laneLine) bool { return other != l && l.goesBefore(other.lane.rank) })
 }
 
-// pacedUntil returns when the lanes above a rank stop withholding a bucket's tokens, or 0.
+// pacedUntil returns when the lanes that go before a rank stop withholding a bucket's tokens, or 0.
 func (l *valueLine) pacedUntil(b *limit.Bucket, rank int) (until Instant) {
 	for _, in := range l.lanes {
-		if in.lane.rank < rank && in.pace.bucket == b.Name() && in.kept[keptIn{b.Name(), false}] > 0 {
+		if in.goesBefore(rank) && in.pace.bucket == b.Name() && in.kept[keptIn{b.Name(), false}] > 0 {
 			until = max(until, in.pace.until)
 		}
 	}

@@ -146,6 +146,9 @@ func (d *dispatch) endHolds(l *valueLine) {
 	for first := v.firstHold(l); first.until <= d.s.t && d.tickets < ticketLimit; first = v.firstHold(l) {
 		d.tickets++
 		ticket := first.ticket()
+		if l.owes(first.keyedWork.flow().lane) && !ticket.Yields {
+			first.keyedWork.flow().shareValue(new(first.usage()), valueUnused, d.s.t)
+		}
 		if first.outranksOwedLanes(d.polls, d.s.t) {
 			ticket.Until, ticket.Yields = d.s.t.Add(reserve.RecheckAfter), true
 		} else {

@@ -169,6 +169,11 @@ var ruleLevels = [ruleCount]FeatureLevel{
 	splitBudget: Level11,
 	packUsage:   Level11,
 	packRecords: Level11,
+
+	shareValues:           Level11,
+	shareReserves:         Level11,
+	lingerAfterShortCalls: Level11,
+	watchOrderedKeys:      Level11,
 }
 
 // has reports whether a rule applies at this level.

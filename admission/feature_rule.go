@@ -332,6 +332,15 @@ const (
 	packUsage
 	// packRecords: receipts and finished records are charged by their packed size, and a lane keeps a million records by default.
 	packRecords
+	// shareValues: a lane gets its min_share of an all_tenants value too; see fair_value_share.go.
+	shareValues
+	// shareReserves: a lane may have a min_share and leave tokens. It leaves none of a bucket while it is owed them.
+	shareReserves
+	// lingerAfterShortCalls: any shared call that lacks jobs makes its kind of job linger again.
+	lingerAfterShortCalls
+	// watchOrderedKeys: the first job of an order can mark its key as dead, a resume of the key ends that job's retry delay,
+	// and a failing key is remembered until its jobs' retries.
+	watchOrderedKeys
 
 	ruleCount
 )

@@ -34,7 +34,9 @@ func migrations() []func(*State) {
 		Level11: func(s *State) {
 			for _, p := range s.pools.list {
 				s.configureLimits(p)
+				p.orderLanes()
 			}
+			s.waiters.chargeValueShares()
 			s.memory.inherit()
 			s.memory.settle()
 		},

@@ -30,7 +30,11 @@ func (s *State) adaptiveBuckets(p *permitRow, op *Release) iter.Seq[limit.Bucket
 // release signalled overload to a KEY bucket. A shared call, like a batch, gives one signal, with its last job.
 func (s *State) adapt(ref permitRef, op *Release) (keyOverloaded bool) {
 	p, t := ref.permit, ref.permit.flow.tenant
-	aheadOfUntried := ref.job() != "" && !ref.cancelled() && s.due.aheadOfUntried(s.due.claimed(ref))
+	var aheadOfUntried, ordered bool
+	if ref.job() != "" && !ref.cancelled() {
+		e := s.due.claimed(ref)
+		aheadOfUntried, ordered = s.due.aheadOfUntried(e), e.terms().ordered && s.featureLevel.has(watchOrderedKeys)
+	}
 	narrowest := s.narrowestKey(p, op)
 	for b := range s.adaptiveBuckets(p, op) {
 		if b.PerPermit() && !s.permits.isLast(ref) {
@@ -38,7 +42,8 @@ func (s *State) adapt(ref permitRef, op *Release) (keyOverloaded bool) {
 		}
 		did := b.Adapt(adaptive.Call{
 			Result: op.resultFor(b.Name()), Tenant: t.id, Job: ref.jobID(), Done: op.Outcome == OutcomeDone, Held: s.t.Sub(p.granted),
-			AheadOfUntried: aheadOfUntried, NarrowerKey: b.Bounds().Max > narrowest, Fence: p.fence, NewestFence: int64(s.epoch)<<fenceBits | s.grants,
+			AheadOfUntried: aheadOfUntried, Ordered: ordered, NarrowerKey: b.Bounds().Max > narrowest,
+			Fence: p.fence, NewestFence: int64(s.epoch)<<fenceBits | s.grants,
 		}, t.pool.maxPause)
 		s.emitAdapted(t, &b, did)
 		keyOverloaded = keyOverloaded || (b.Scope() == ScopeKey && op.resultFor(b.Name()) == CauseOverloaded)
@@ -47,6 +52,20 @@ func (s *State) adapt(ref permitRef, op *Release) (keyOverloaded bool) {
 		s.adapt(permitRef{permit: &c.permitRow}, op)
 	}
 	return keyOverloaded
+}
+
+// awaitRetry tells a failed claim's adaptive keys when its job runs again. A key is otherwise forgotten after an unused
+// hour, so one whose jobs wait longer than that would never stay dead.
+func (s *State) awaitRetry(ref permitRef, op *Release) {
+	t := ref.permit.flow.tenant
+	if ref.job() == "" || op.Outcome == OutcomeDone || !t.pool.buckets.HasAdaptive() || !s.featureLevel.has(watchOrderedKeys) {
+		return
+	}
+	if e := s.due.job(t, ref.job()); e != nil && e.waitsAt(s.w) {
+		for b := range s.adaptiveBuckets(ref.permit, op) {
+			b.AwaitRetry(s.t.Add(e.due.Sub(s.w)))
+		}
+	}
 }
 
 // narrowestKey returns the lowest policy capacity among the adaptive KEY buckets to which a throttled or

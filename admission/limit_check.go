@@ -52,13 +52,15 @@ func (c *limitCheck) bucket(b *limit.Bucket, asked int64) {
 	leave, rate := c.flow.lane.leave(b), rateReasonOf(b)
 	own := leave + c.flow.reserve(b, asked)
 	behind := c.contested(b) && c.behindAside(b, asked)
-	if !behind && !c.full && b.Gives(asked, own) {
+	reserved := c.flow.lane.reserved(b)
+	if !behind && !c.full && b.Gives(asked, own) && (leave == reserved || !b.TooSmall(asked, reserved)) {
 		return
 	}
 	final, windowAt := c.final, c.windowAt
 	why, readyAt := NeverGrantable, logtime.Never
-	if b.TooSmall(asked, leave) {
-		c.noteTooSmall(b.Capacity() - leave)
+	if b.TooSmall(asked, reserved) {
+		own = max(own, reserved)
+		c.noteTooSmall(b.Capacity() - reserved)
 	} else {
 		why = refusal(b, asked, leave, rate)
 		if why == ReasonNone && own > leave {

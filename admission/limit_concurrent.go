@@ -40,6 +40,9 @@ func (p *permitRow) holding(b *limit.Bucket) limit.Holding {
 // returnHeld returns the concurrent tokens of a permit, or of one part of a batch, to their buckets. A
 // batch's tokens in PERMIT buckets return only with its last part.
 func (s *State) returnHeld(p *permitRow, last bool) {
+	if last && p.mayHoldTokens() {
+		p.flow.shareValue(&p.Usage, valueReleased, s.t)
+	}
 	s.returnTokens(p, func(b limit.Bucket) int64 {
 		if !last && b.PerPermit() {
 			return 0
@@ -53,6 +56,9 @@ func (s *State) returnHeld(p *permitRow, last bool) {
 
 // returnAllHeld returns the concurrent tokens of a permit and all its live parts to their buckets.
 func (s *State) returnAllHeld(p *permitRow) {
+	if p.mayHoldTokens() {
+		p.flow.shareValue(&p.Usage, valueReleased, s.t)
+	}
 	all := p.Usage
 	all.Cost = s.permits.unsettledCost(p)
 	s.returnTokens(p, func(b limit.Bucket) int64 {

@@ -80,11 +80,21 @@ func (s *State) ListPausedKeys(at Instant, f PausedKeyFilter, after KeyPlace, si
 	return list, KeyPlace{}, nil
 }
 
-// resumeKey ends a key's pause and clears its backoff. Its jobs keep their own delays.
-func (s *State) resumeKey(t *tenant, bucket, value string) (found bool) {
+// resumeKey ends a key's pause and clears its backoff. Its jobs keep their own delays, unless they hold up an order.
+func (s *State) resumeKey(t *tenant, bucket, value string) (found bool, err *Error) {
 	b, found := s.writeBuckets(t).Lookup(bucket, value)
 	if !found || b.Scope() != ScopeKey {
-		return false
+		return false, nil
+	}
+	if s.featureLevel.has(watchOrderedKeys) && (b.AllTenants() || t.registered()) {
+		scan := KeyResume{Key: b.Key(), Value: value, AllTenants: b.AllTenants()}
+		if !scan.AllTenants {
+			scan.Tenant = t.num
+		}
+		err = t.pool.resumeOrders(scan)
+	}
+	if err != nil {
+		return true, err
 	}
 	if b.ResumeKey() {
 		s.emitKeyResumed(t, &b, CauseOperator)
@@ -95,5 +105,5 @@ func (s *State) resumeKey(t *tenant, bucket, value string) (found bool) {
 		s.waiters.unparkRefunded(t, keys)
 		s.waiters.advanceCapLines(t, keys)
 	}
-	return true
+	return true, nil
 }

@@ -246,7 +246,7 @@ func (l *limitList) stage() limit.Stage {
 // stuck reports whether the limit refuses the work, and setting other limits aside meanwhile would not help it.
 func (l *limitList) stuck() bool {
 	if b := l.bucket(); b != nil && b.Accumulates() {
-		return b.Charge() > 0 && b.TooSmall(b.Charge(), l.lane.leave(b))
+		return b.Charge() > 0 && b.TooSmall(b.Charge(), l.lane.reserved(b))
 	}
 	return l.reason() != ReasonNone
 }

@@ -32,8 +32,16 @@ func (a *Acquire) usage() limit.Usage {
 	return limit.Usage{Cost: a.Cost, Category: a.Category, Costs: a.Costs, Keys: a.Keys, Slotless: a.RateOnly, RatePercent: a.RatePercent, Prepaid: a.Prepaid}
 }
 
-// leave returns the tokens that the lane must leave in a bucket for higher lanes.
+// leave returns the tokens that the lane must leave in a bucket for higher lanes now. Its min_share goes before them.
 func (l *lane) leave(b *limit.Bucket) int64 {
+	if l.minShare != nil && b.Scope() == ScopePool && l.minShare.owed.reserves.Has(b) {
+		return 0
+	}
+	return l.reserved(b)
+}
+
+// reserved returns the lane's leave_tokens for a bucket. Work that does not fit beside them never runs, owed or not.
+func (l *lane) reserved(b *limit.Bucket) int64 {
 	if b.Scope() != ScopePool {
 		return 0
 	}
@@ -57,7 +65,7 @@ func (p *pool) keysFull(b *limit.Bucket) bool {
 // grantable reports whether the usage fits into its buckets when they are full.
 func (f *flow) grantable(u *limit.Usage, now Instant) bool {
 	for b := range f.buckets(now).Buckets(limit.AllScopes, u) {
-		if b.TooSmall(b.Charge(), f.lane.leave(&b)) {
+		if b.TooSmall(b.Charge(), f.lane.reserved(&b)) {
 			return false
 		}
 	}

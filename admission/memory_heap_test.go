@@ -281,7 +281,8 @@ var floods = []struct {
 	}},
 }
 
-// The worst case is one job or waiter for each busy value, because each then has a line to itself.
+// The worst case is one job or waiter for each busy value, because each then has a line to itself, with the debts of the
+// lanes that have left it.
 func TestAccountCoversTheLinesOfValues(t *testing.T) {
 	for _, waiters := range []bool{false, true} {
 		b := hostBucket(1)
@@ -299,7 +300,12 @@ func TestAccountCoversTheLinesOfValues(t *testing.T) {
 			}
 		}
 		s.poll(1)
-		want(t, "lines", len(s.pools.byName("p").values.byValue), floodRows)
+		values := &s.pool().values
+		want(t, "lines", len(values.byValue), floodRows)
+		for _, l := range values.byValue {
+			l.shares.credits = NewAmounts(map[string]int64{"marketing": -1e15, "newsletter": -1e15, "free-plan": -1e15})
+			values.rows.Set(l.row())
+		}
 		all := s.memory.totals(tableCount)
 		heap, account := liveHeap()-base, all.kept()+all.history()-openCallBytes*int64(s.waiters.rows.Len())
 		if heap > account {

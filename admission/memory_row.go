@@ -31,7 +31,9 @@ const (
 	// orderBytes is a job's item in pool.ordered.
 	orderBytes = 128
 	// valueLineBytes is a queue's or a waiter's part of the line for a value, of which it may be the only member.
-	valueLineBytes = 1200
+	// valueShareBytes is for the line's valueShares, from shareValues on.
+	valueLineBytes  = 1200
+	valueShareBytes = 400
 
 	permitRowBytes = 560
 	partBytes      = 160

@@ -118,6 +118,7 @@ const fenceBits = 48
 func (s *State) takeTokens(f *flow, u *limit.Usage) {
 	f.tenant.markCharged()
 	f.tenant.touch(u.Keys)
+	f.shareValue(u, valueGranted, s.t)
 	for b := range s.writeBuckets(f.tenant).Buckets(limit.AllScopes, u) {
 		b.Take(b.Charge())
 		s.noteUse(f, &b, b.Charge(), true)

@@ -117,6 +117,7 @@ func (s *State) release(op *Release) *ReleaseResult {
 	}
 	s.reportEnd(p, op.ending(ref.cancelled()))
 	s.endAttempt(ref, op, keyOverloaded)
+	s.awaitRetry(ref, op)
 	s.endRef(ref, res.Result == LeaseReleased && op.Outcome == OutcomeDone)
 	s.remember(ref, category, op, 0)
 	return res

@@ -28,8 +28,11 @@ func (s *State) pause(op Pause) *PauseResult {
 		if op.Tenant == "" && p.buckets.Has(ScopeKey, op.Name) && !p.buckets.HasAllTenants(op.Name) {
 			return &PauseResult{Err: &Error{Reason: InvalidField, Field: "key.tenant", Message: "is required, since bucket " + op.Name + " does not have all_tenants"}}
 		}
-		if op.Resume && s.resumeKey(p.tenant(op.Tenant), op.Name, op.Value) {
-			return &PauseResult{}
+		if op.Resume {
+			found, err := s.resumeKey(p.tenant(op.Tenant), op.Name, op.Value)
+			if found {
+				return &PauseResult{Err: err}
+			}
 		}
 		missing = "the pool has no such KEY bucket to resume"
 	case TargetBucket:

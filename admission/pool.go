@@ -109,6 +109,8 @@ type poolTenants struct {
 	periodUse map[string]int
 	// deletions are the tenants that are being deleted, by ID.
 	deletions []TenantDeletion
+	// resumes are the resumed keys whose orders have yet to be examined.
+	resumes []KeyResume
 	// unconfigured counts the tenants without an override, except evictable ones.
 	unconfigured int64
 	// newTenants enforces limits.new_tenants_per_second.

@@ -13,7 +13,7 @@ func (c *limitCheck) aheadOnValue(b *limit.Bucket) *Reservation {
 	v := &c.pool.values
 	line := v.lineOf(b)
 	_, w, ok := v.firstWork(line)
-	if !ok || w.seq == c.need.keyOrder() || w.flow().lane.rank > c.flow.lane.rank {
+	if !ok || w.seq == c.need.keyOrder() || (w.flow().lane.rank > c.flow.lane.rank && !line.owes(w.flow().lane)) {
 		held := v.firstHold(line)
 		w, ok = held.keyedWork, held.until != logtime.Never && held.seq != c.need.keyOrder()
 	}
@@ -22,7 +22,11 @@ func (c *limitCheck) aheadOnValue(b *limit.Bucket) *Reservation {
 	}
 	u := w.usage()
 	tokens, _ := b.ChargeFor(&u)
-	return c.describeAside(w.flow(), &u, bucketLimit(b, tokens, 0), b.ReadyAt(tokens, 0))
+	r := c.describeAside(w.flow(), &u, bucketLimit(b, tokens, 0), b.ReadyAt(tokens, 0))
+	if l := w.flow().lane; l.rank > c.flow.lane.rank && line.owes(l) {
+		r.MinShare = l.minShare.percent
+	}
+	return r
 }
 
 // lineOnValue returns the tenants whose turns come before the checked work's, if a value's line holds it. A turn

@@ -45,7 +45,7 @@ func (c *limitCheck) reservation() *Reservation {
 	for _, find := range []func() *Reservation{c.ownTokensAhead, c.ownSlotAhead, c.poolAhead} {
 		if r := find(); r != nil {
 			r.Before = true
-			if l := c.pool.lane(r.Lane); l.owed() && l.rank > c.flow.lane.rank {
+			if l := c.pool.lane(r.Lane); l.owed() && l.rank > c.flow.lane.rank && !r.AllTenants {
 				r.MinShare = l.minShare.percent
 			}
 			return r

@@ -291,6 +291,7 @@ func (im *Image) Digest() uint64 {
 			text := strings.Replace(fmt.Sprintf("%T %+v", row, row), " Edition:0 Removed:false", "", 1)
 			text = strings.Replace(text, " Deletions:[]", "", 1)
 			text = strings.Replace(text, " MinShares:[]", "", 1)
+			text = strings.Replace(text, " Resumes:[]", "", 1)
 			text = strings.Replace(text, " RemovedKeys:[] RemovedMeters:[]", "", 1)
 			text = strings.Replace(text, " RequeueFrom:0}", "}", 1)
 			text = strings.ReplaceAll(text, " ShortCallAt:0}", "}")
@@ -321,6 +322,8 @@ func (im *Image) Digest() uint64 {
 		case FinishedRow:
 			text := strings.Replace(fmt.Sprintf("%T %+v", row, row), " Throttles:0 ", " ", 1)
 			fmt.Fprintln(h, strings.Replace(text, " Lane: EarlierCode:}}", "}}", 1))
+		case TurnRow:
+			fmt.Fprintln(h, strings.Replace(fmt.Sprintf("%T %+v", row, row), " Credits: Owed:}", "}", 1))
 		case KeyRow:
 			fmt.Fprintf(h, "%T %v\n", row, limit.KeyRow(row))
 		case RequestRow, ReceiptRow: // without the fields of level 3, unless they are set

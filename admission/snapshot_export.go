@@ -20,7 +20,7 @@ func (p *pool) row() PoolRow {
 		Name: p.name, Num: p.num, Skipped: p.skipped, Swept: p.swept, Expired: p.expired, NewTenants: p.newTenants.Row(),
 		BucketIDs: b.Generation, Buckets: b.Pool, Fair: b.Tenant, Keyed: b.Keyed, Calendars: b.Calendars, Sweep: p.sweep,
 		RolloutFrom: cmp.Or(p.rolloutFrom, p.rollout.from), BusyPeriods: slices.Concat(p.busyPeriods), SealedAt: p.sealedAt, RequeueFrom: p.requeueFrom,
-		Edition: uint32(p.configs.number), Removed: p.removed(), MinShares: p.exportShares(),
+		Edition: uint32(p.configs.number), Removed: p.removed(), MinShares: p.exportShares(), Resumes: slices.Concat(p.resumes),
 		Deletions: slices.Concat(p.deletions), RemovedKeys: slices.Concat(p.removedKeys), RemovedMeters: slices.Concat(p.removedMeters),
 	}
 	for _, l := range p.lanes {

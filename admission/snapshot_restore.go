@@ -172,6 +172,7 @@ func (p *pool) restore(row PoolRow, at limit.Moment) error {
 	if row.Removed {
 		p.move = MoveDeleting
 	}
+	p.resumes = slices.Concat(row.Resumes)
 	p.deletions, p.removedKeys, p.removedMeters = slices.Concat(row.Deletions), slices.Concat(row.RemovedKeys), slices.Concat(row.RemovedMeters)
 	for i, lr := range row.Lanes {
 		l := p.lanes[i]

@@ -62,6 +62,7 @@ type PoolRow struct {
 	RemovedKeys, RemovedMeters []string
 	// MinShares are the accounts of the lanes with a min_share, by rank.
 	MinShares []MinShareRow
+	Resumes   []KeyResume
 }
 
 // SweepRow is the progress of a scan of jobs. A pool's or a tenant's scan requeues them after a change of its settings;

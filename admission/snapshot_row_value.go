@@ -4,8 +4,9 @@ import "cmp"
 
 // This file has the stored form of the lines for all_tenants values; see fair_value.go.
 
-// TurnRow is the stored part of the line for one value of a key. The row without a Lane has the line's timer in At, and
-// valueLine.served in Tag. A row without a Tenant has a lane's floor in Tag, its last Seq, and its linePace in Bucket and At.
+// TurnRow is the stored part of the line for one value of a key. The row without a Lane has the line's timer in At,
+// valueLine.served in Tag, and its valueShares in Credits, Owed and Seq.
+// A row without a Tenant has a lane's floor in Tag, its last Seq, and its linePace in Bucket and At.
 // The others are the tenants' turns.
 type TurnRow struct {
 	Pool, Key, Value, Lane, Tenant string
@@ -13,6 +14,8 @@ type TurnRow struct {
 	Seq                            uint64
 	At                             Instant
 	Bucket                         string
+	Credits                        Amounts
+	Owed                           Names
 }
 
 func (TurnRow) isRow() {}
@@ -37,7 +40,7 @@ type TicketRow struct {
 }
 
 func (l *valueLine) row() TurnRow {
-	return TurnRow{Key: l.name, Value: l.value, At: l.at, Tag: int64(l.served)}
+	return TurnRow{Key: l.name, Value: l.value, At: l.at, Tag: int64(l.served), Credits: l.shares.credits, Owed: l.shares.owed, Seq: uint64(l.shares.since)}
 }
 
 func (l *laneLine) row() TurnRow {

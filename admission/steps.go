@@ -39,6 +39,7 @@ func newTasks() [stepStages][]task {
 		},
 		afterCommands: {
 			{(*State).repairsDueTimes, (*State).stepRepair},
+			inEachPool(poolTask{(*State).resumesOrders, (*State).stepResumes}),
 		},
 		afterScheduling: {
 			inEachPool(

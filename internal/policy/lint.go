@@ -162,9 +162,8 @@ func (l *linter) leaves(at string, rank int, slots int64, tokens map[string]int6
 	if l.slotsBind() && slots == 0 && !l.written(at+".leave_slots") {
 		all = append(all, "slots (leave_slots)")
 	}
-	mayLeaveTokens := !slices.ContainsFunc(l.pool.Lanes[rank:], func(lane admission.LanePolicy) bool { return lane.MinShare > 0 })
 	for _, b := range l.pool.Buckets {
-		reservable := mayLeaveTokens && b.AdaptiveMin == 0 && b.Capacity != 1 // a single token cannot be reserved
+		reservable := b.AdaptiveMin == 0 && b.Capacity != 1 // a single token cannot be reserved
 		if reservable && tokens[b.Name] == 0 && l.contested(b, rank) && !lingerForToken(l.pool.Lanes[:rank], b) {
 			all = append(all, fmt.Sprintf("tokens of bucket %s (leave_tokens)", b.Name))
 		}

@@ -55,8 +55,8 @@ func TestRefusedUsesOfAllTenantsAndMinShare(t *testing.T) {
 		"lanes: [{name: a}, {name: b, min_share: 0}]":                                               "lanes[1].min_share: expected a percentage from 1 to 99",
 		"lanes: [{name: a}, {name: b, min_share: 100}, {name: c, min_share: 10}]":                   "lanes[1].min_share: expected a percentage from 1 to 99",
 		"lanes: [{name: a}, {name: b, min_share: 90}, {name: c, min_share: 10}]":                    "lanes[2].min_share: expected shares that total at most 99",
-		calls + "lanes: [{name: a}, {name: b, min_share: 10, leave_tokens: {calls: 1}}]":            `lanes[1].min_share: expected no leave_tokens on this lane or a higher one, found it on lane "b"`,
-		calls + "lanes: [{name: a}, {name: b, leave_tokens: {calls: 1}}, {name: c, min_share: 10}]": `lanes[2].min_share: expected no leave_tokens on this lane or a higher one, found it on lane "b"`,
+		calls + "lanes: [{name: a}, {name: b, min_share: 10, leave_tokens: {calls: 1}}]":            "",
+		calls + "lanes: [{name: a}, {name: b, leave_tokens: {calls: 1}}, {name: c, min_share: 10}]": "",
 
 		"fairness: {protect: true}, lanes: [{name: a}, {name: b, min_share: 10}]":         "",
 		calls + "fairness: {protect: true}, lanes: [{name: a}, {name: b, min_share: 10}]": `lanes[1].min_share: expected no fairness.protect with a POOL bucket that refills, found bucket "calls"`,
@@ -74,7 +74,7 @@ func TestRefusedUsesOfAllTenantsAndMinShare(t *testing.T) {
 func TestMinShareIsLinted(t *testing.T) {
 	const sliding, concurrent = "sliding: true, period: 1s", "concurrent: true, charge: "
 	for _, c := range []struct{ bucket, lane, want string }{
-		{"refill: 9, period: 1s", "leave_slots: 0", ""}, // leave_tokens is refused here, so lint must not ask for it
+		{"refill: 9, period: 1s", "leave_slots: 0", ""},
 		{"refill: 9, period: 1s", "leave_slots: 0, yield: {above: 5}", "gets nothing while it yields"},
 		{sliding, "leave_slots: 0", "set leave_slots on this lane"},
 		{sliding, "leave_slots: 1", ""},
@@ -83,11 +83,16 @@ func TestMinShareIsLinted(t *testing.T) {
 		{concurrent + "PERMIT", "leave_slots: 1", ""},
 	} {
 		warnings, _ := remarks(t, poolFile(fmt.Sprintf("max_active: 8, tenants: {defaults: {max_active: 4}}, categories: {otp: high}, "+
-			"buckets: [{name: b, scope: POOL, capacity: 9, %s}], lanes: [{name: high}, {name: low, min_share: 10, %s}]", c.bucket, c.lane)))
+			"buckets: [{name: b, scope: POOL, capacity: 9, %s}], lanes: [{name: high}, {name: low, min_share: 10, leave_tokens: {b: 1}, %s}]", c.bucket, c.lane)))
 		found := len(warnings) == 1 && warnings[0].Field == "pools[0].lanes[1].min_share" && strings.Contains(warnings[0].Message, c.want)
 		if (c.want == "" && len(warnings) > 0) || (c.want != "" && !found) {
 			t.Errorf("%+v: got %v", c, warnings)
 		}
+	}
+	warnings, _ := remarks(t, poolFile("categories: {otp: high}, buckets: [{name: b, scope: POOL, capacity: 9, refill: 9, period: 1s}], "+
+		"lanes: [{name: high}, {name: low, min_share: 10}]"))
+	if len(warnings) != 1 || !strings.Contains(warnings[0].Message, "leave_tokens") {
+		t.Errorf("a lane with a share and no reserve got %v, want the advice to leave tokens", warnings)
 	}
 }
 

@@ -83,11 +83,12 @@ type State struct {
 // Start returns the state of a bucket about which nothing is known.
 func Start(b Bounds) State { return State{Limit: b.Min, Reported: b.Min} }
 
-// String returns the text that state digests hash. It omits the fields added in level 5 while they are empty, so that
+// String returns the text that state digests hash. It omits the fields added since level 5 while they are empty, so that
 // older digests do not change.
 func (s *State) String() string {
 	type fields State
-	return strings.Replace(fmt.Sprintf("%+v", (*fields)(s)), fmt.Sprintf(" Blame:%+v Breaker:%+v}", Blame{}, Breaker{}), "}", 1)
+	text := strings.Replace(fmt.Sprintf("%+v", (*fields)(s)), fmt.Sprintf(" Blame:%+v Breaker:%+v}", Blame{}, Breaker{}), "}", 1)
+	return strings.Replace(text, " RetryAt:0}", "}", 1)
 }
 
 // Call is a permit that is being released.
@@ -103,6 +104,8 @@ type Call struct {
 	// AheadOfUntried means that the job has failed before, and that a job which has not been tried is due behind it.
 	// The fault may then be the job's and not the key's; see retryStrikes.
 	AheadOfUntried bool
+	// Ordered means that the job is the first of an order.
+	Ordered bool
 	// NarrowerKey means that the call's throttling or overload also applies to a KEY bucket with a lower capacity
 	// in the policy. This bucket's Breaker then counts no strike.
 	NarrowerKey bool

@@ -1,9 +1,14 @@
 package adaptive
 
-import "time"
+import (
+	"time"
+
+	"github.com/admitd/admit/admission/internal/logtime"
+)
 
 // Breaker pauses a key whose calls fail although its concurrency cannot be lowered any further. One job that fails
-// again and again may be a bad job, so a pause takes failures of two different jobs. The zero value is a healthy key.
+// again and again may be a bad job, so a pause takes failures of two different jobs, unless the job is the first of an order:
+// no job behind it can test the key. The zero value is a healthy key.
 type Breaker struct {
 	// Strikes counts the signals (throttled or overloaded calls) at the lowest concurrency since the last call that
 	// completed. retryStrikes can cap it.
@@ -13,6 +18,8 @@ type Breaker struct {
 	Job, Fence int64
 	// Cause is the signal that last paused the key, or 0 if the key is not considered dead.
 	Cause Cause
+	// RetryAt is the latest time at which a job that failed during these strikes is retried. The key is remembered until then.
+	RetryAt logtime.Instant
 }
 
 // retryStrikes caps the strikes, and so the pause, that repeated failures of one job can cause. It also caps those of
@@ -35,9 +42,11 @@ func (k Breaker) After(c Call, b Bounds) (next Breaker, pause time.Duration) {
 	if c.AheadOfUntried || c.Job == k.Job {
 		strikes = min(strikes, retryStrikes)
 	}
-	next = Breaker{Strikes: max(k.Strikes, strikes), Job: c.Job, Fence: c.NewestFence, Cause: k.Cause}
+	next = Breaker{Strikes: max(k.Strikes, strikes), Job: c.Job, Fence: c.NewestFence, Cause: k.Cause, RetryAt: k.RetryAt}
 	if k.Strikes > 0 && c.Job != k.Job {
 		next.Cause, pause = c.Result, Backoff(c.Held, strikes+1)
+	} else if k.Strikes > 0 && c.Ordered && c.Result == Overloaded {
+		next.Cause, pause = c.Result, time.Second // the job has its own retry delay, and a longer pause would add to it
 	}
 	return next, pause
 }

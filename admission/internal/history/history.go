@@ -56,6 +56,7 @@ const (
 	SpentGrants     // grants with an optional release
 	NextRuns        // releases that snooze a job, or name its next run
 	MinShares       // lanes with a min_share
+	SharedReserves  // lanes with a min_share that leave tokens
 
 	// All is every feature above.
 	All Features = 1<<iota - 1

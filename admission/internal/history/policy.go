@@ -305,7 +305,8 @@ func (g *Generator) lanePolicy(p *admission.PoolPolicy, name string) admission.L
 		l.Yield = y
 	}
 	leavesTokens := func(l admission.LanePolicy) bool { return l.LeaveTokens != nil }
-	if len(p.Lanes) > 0 && !leavesTokens(l) && !slices.ContainsFunc(p.Lanes, leavesTokens) && g.sometimes(MinShares, 2, "has a min_share") {
+	mayShare := g.Uses(SharedReserves) || (!leavesTokens(l) && !slices.ContainsFunc(p.Lanes, leavesTokens))
+	if len(p.Lanes) > 0 && mayShare && g.sometimes(MinShares, 2, "has a min_share") {
 		l.MinShare = pick[int64](g, "min_share", 49, 30, 10)
 	}
 	l.AccountThrottling = g.oneIn(2, "account_throttling")

@@ -310,7 +310,7 @@ func TestTenantsTakeTurnsOnAConcurrentHostWhileSlotsAreScarce(t *testing.T) {
 	})
 }
 
-func TestAnOwedLaneDoesNotTakeAHostFromUrgentWorkThatWaitsForASlot(t *testing.T) {
+func TestAnOwedLaneTakesOnlyItsShareOfAHostFromUrgentWorkThatWaitsForASlot(t *testing.T) {
 	c := newCrawl(t, due, 1, oneAtATime, func(p *admission.PoolPolicy) { p.MaxActive, p.Lanes[1].MinShare = 10, 20 })
 	c.submit(300, fetch{tenant: "urgent", host: "x", category: "urgent", work: time.Second})
 	for i := range 400 {
@@ -319,7 +319,7 @@ func TestAnOwedLaneDoesNotTakeAHostFromUrgentWorkThatWaitsForASlot(t *testing.T)
 	c.submit(300, fetch{tenant: "bulk", host: "x", work: time.Second})
 	got := c.count(300*time.Second, byTenant)
 	within(t, fmt.Sprint("urgent grants in ", got), got["urgent"], 25, 300)
-	within(t, fmt.Sprint("bulk grants in ", got), got["bulk"], 0, 1)
+	within(t, fmt.Sprint("bulk grants in ", got), got["bulk"], got["urgent"]/4-1, got["urgent"]/4+1)
 }
 
 func TestTenantsShareAHostEvenlyInSharedCalls(t *testing.T) {

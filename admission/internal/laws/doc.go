@@ -20,7 +20,7 @@
 //	script_test.go     plays one grant and its release
 //	tolerance_test.go  derives the streams' fair shares and tolerances
 //	budget_test.go     spends a budget, and tries to get it back by editing the policy
-//	min_share_test.go  plays a backlog in each lane, and measures their shares
+//	min_share_test.go  measures the lanes' shares; min_share_run_test.go plays their backlogs
 //	coverage_test.go   fails if no law draws a policy field
 //
 // A plain run checks the same few seeds each time. To check more, or one:

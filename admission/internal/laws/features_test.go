@@ -152,9 +152,9 @@ func addYield(w *world, r *rand.Rand) {
 		&admission.YieldPolicy{Above: admission.Absent, Resume: admission.Absent, AboveAge: 4 * time.Second, ResumeAge: 2 * time.Second})
 }
 
-// addMinShare gives the low lane a share, unless it leaves tokens or the pool has protect.
+// addMinShare gives the low lane a share, unless the pool has protect.
 func addMinShare(w *world, r *rand.Rand) {
-	if w.lane(low).LeaveTokens == nil && !w.pool.Fairness.Protect {
+	if !w.pool.Fairness.Protect {
 		w.lane(low).MinShare = pick[int64](r, 10, 30)
 	}
 }

@@ -13,8 +13,8 @@ import (
 func TestOwedLaneGetsItsShare(t *testing.T) { checkLaw(t, 25, owedLaneGetsItsShare) }
 
 func owedLaneGetsItsShare(t *trial) error {
-	// On a shared value, priority is strict. A policy with protect and a refilling POOL bucket may have no min_share.
-	t.without = append(slices.Clip(t.without), scarceValue, slotsOfValue, "protect")
+	// A policy with protect and a refilling POOL bucket may have no min_share.
+	t.without = append(slices.Clip(t.without), "protect")
 	w := drawWorld(t)
 	bulk := w.addStream("bulk", low, queuedModes, allSizes)
 	w.addCrowd(high, w.allModes(), allSizes)
@@ -22,7 +22,7 @@ func owedLaneGetsItsShare(t *trial) error {
 	w.addPolls(w.streams, anyFilter...)
 	w.addFeatures()
 	lane := w.lane(low)
-	lane.MinShare, lane.LeaveTokens, lane.Yield = pick[int64](t, 10, 30, 50), nil, nil
+	lane.MinShare, lane.Yield = pick[int64](t, 10, 30, 50), nil
 	w.noteWorld()
 	t.kind = fmt.Sprintf("%s, bulk %s", w.resource(), bulk.mode)
 

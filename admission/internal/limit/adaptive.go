@@ -85,6 +85,16 @@ func (b *Bucket) Adapt(c adaptive.Call, longest time.Duration) (did Adapted) {
 	return did
 }
 
+// AwaitRetry keeps the strikes of a key, if it has any, until a job's retry at that time can add to them.
+func (b *Bucket) AwaitRetry(at logtime.Instant) {
+	b.open()
+	if next := b.Learned(); next.Breaker.Strikes > 0 && at > next.Breaker.RetryAt {
+		next.Breaker.RetryAt = at
+		b.state.learned = &next
+		b.store()
+	}
+}
+
 func (s *spec) learn(was adaptive.State, c adaptive.Call) adaptive.State {
 	if !s.rules.JudgeSignalShare {
 		return was.LegacyAfter(c, s.bounds())
@@ -103,7 +113,7 @@ func (b *state) forgetsAt(s *spec) logtime.Instant {
 	if b.used > 0 || s.scope == policy.ScopePool {
 		return logtime.Never
 	}
-	return b.at.Add(forgetLimitAfter)
+	return max(b.at, b.learned.Breaker.RetryAt).Add(forgetLimitAfter)
 }
 
 // idles reports whether an adaptive bucket is unused, so that advance must leave b.at at its last use. Otherwise a

@@ -19,8 +19,10 @@ type Holding struct {
 // caller adds the live permits after Configure or Restore.
 type holderIndex struct {
 	byOwner collection.Map[owner, *holder]
-	// byTurn has the tokens held of a POOL bucket, indexed by Holding.Turn.
-	byTurn []int64
+	// byTurn has the tokens held of a POOL bucket, indexed by Holding.Turn. byValue has the same for each value of an
+	// all_tenants bucket.
+	byTurn  []int64
+	byValue collection.Map[owner, []int64]
 	// spare is the node that was removed last. A release is usually followed by a grant, which reuses it.
 	spare *holder
 }
@@ -62,27 +64,43 @@ func (b *Bucket) RemoveHolder(fence int64) {
 	x.spare = removed
 	if root == nil {
 		x.byOwner.Delete(b.owner())
+		x.byValue.Delete(b.owner())
 	} else {
 		x.byOwner.Set(b.owner(), root)
 	}
 }
 
 func (b *Bucket) countTurn(h *holder, sign int64) {
-	if x := b.spec.holders; h != nil && b.Scope() == policy.ScopePool {
-		for len(x.byTurn) <= h.Turn {
-			x.byTurn = append(x.byTurn, 0)
-		}
-		x.byTurn[h.Turn] += sign * min(h.Tokens, maxCounted)
+	if h == nil || (b.Scope() != policy.ScopePool && !b.AllTenants()) {
+		return
+	}
+	turns := b.turns()
+	turns = append(turns, make([]int64, max(h.Turn+1-len(turns), 0))...)
+	turns[h.Turn] += sign * min(h.Tokens, maxCounted)
+	if b.AllTenants() {
+		b.spec.holders.byValue.Set(b.owner(), turns)
+	} else {
+		b.spec.holders.byTurn = turns
 	}
 }
 
-// HeldBefore returns the tokens of a concurrent POOL bucket that are held by permits whose Turn is less than turn. It
-// returns 0 for any other bucket.
+func (b *Bucket) turns() []int64 {
+	switch x := b.spec.holders; {
+	case x == nil:
+		return nil
+	case b.AllTenants():
+		return x.byValue.Get(b.owner())
+	default:
+		return x.byTurn
+	}
+}
+
+// HeldBefore returns the tokens of a concurrent POOL bucket, or all_tenants value, that are held by permits whose Turn is less
+// than turn. It returns 0 for any other bucket.
 func (b *Bucket) HeldBefore(turn int) (held int64) {
-	if x := b.spec.holders; x != nil {
-		for _, n := range x.byTurn[:min(turn, len(x.byTurn))] {
-			held = min(held+min(n, maxCounted), maxCounted)
-		}
+	turns := b.turns()
+	for _, n := range turns[:min(turn, len(turns))] {
+		held = min(held+min(n, maxCounted), maxCounted)
 	}
 	return held
 }

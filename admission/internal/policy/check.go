@@ -57,7 +57,9 @@ type checker struct {
 	plainOneShots bool
 	// uniformKeys refuses overrides of KEY buckets, as feature levels below 6 do.
 	uniformKeys bool
-	found       []Violation
+	// strictReserves refuses a min_share beside leave_tokens, as feature levels below 11 do.
+	strictReserves bool
+	found          []Violation
 }
 
 // Validate returns every rule that the policy breaks, each with the path of the field and what was expected there. It
@@ -72,8 +74,9 @@ func (p Policy) Validate() []Violation {
 
 // Check is Validate for applying a log entry. The flags say which rules of later feature levels apply. It returns the
 // original wording of messages, which must not change; see Reworded.
-func Check(p Policy, extendedIDs, manyBuckets, meteredOneShots, keyCapacities bool) []Violation {
-	return (&checker{extendedIDs: extendedIDs, fewBuckets: !manyBuckets, plainOneShots: !meteredOneShots, uniformKeys: !keyCapacities}).policy(p)
+func Check(p Policy, extendedIDs, manyBuckets, meteredOneShots, keyCapacities, shareReserves bool) []Violation {
+	c := checker{extendedIDs: extendedIDs, fewBuckets: !manyBuckets, plainOneShots: !meteredOneShots, uniformKeys: !keyCapacities, strictReserves: !shareReserves}
+	return c.policy(p)
 }
 
 // CheckOverride checks one tenant's settings against a pool, with the same wording as Check. Its field paths are
@@ -211,18 +214,13 @@ func (c *checker) lanes(at string, p *Pool) {
 	}
 }
 
-// minShare checks the share of the lane at a rank. It refuses reserves of tokens: while the lane is owed, higher lanes
-// would wait until its reserve has filled.
+// minShare checks the share of the lane at a rank.
 func (c *checker) minShare(at string, p *Pool, rank int) {
 	above, l, taken := p.Lanes[:rank], &p.Lanes[rank], int64(0)
 	for i := range above {
 		if inRange(above[i].MinShare, 1, maxMinShare) {
 			taken += above[i].MinShare
 		}
-	}
-	reserving := l
-	if i := slices.IndexFunc(above, Lane.leavesTokens); i >= 0 {
-		reserving = &above[i]
 	}
 	protected := slices.IndexFunc(p.Buckets, func(b Bucket) bool { return p.Fairness.Protect && b.Scope == ScopePool && b.Refill > 0 })
 	switch {
@@ -232,8 +230,8 @@ func (c *checker) minShare(at string, p *Pool, rank int) {
 		c.add(at, "a percentage from 1 to %d", maxMinShare)
 	case taken+l.MinShare > maxMinShare:
 		c.add(at, "shares that total at most %d, so that the highest lane gets some, found %d", maxMinShare, taken+l.MinShare)
-	case reserving.leavesTokens():
-		c.add(at, "no leave_tokens on this lane or a higher one, found it on lane %q; remove one of the two settings", reserving.Name)
+	case c.strictReserves && slices.ContainsFunc(p.Lanes[:rank+1], Lane.leavesTokens):
+		c.add(at, "no leave_tokens on this lane or a higher one before feature level 11; finish the upgrade (see `admitctl cluster status`)")
 	case protected >= 0:
 		c.add(at, "no fairness.protect with a POOL bucket that refills, found bucket %q; remove min_share or protect", p.Buckets[protected].Name)
 	}

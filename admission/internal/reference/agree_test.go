@@ -17,7 +17,7 @@ import (
 
 // modelled are the features that the reference model covers; doc.go lists its gaps.
 const modelled = (history.All | history.SharedCalls | history.Kinds | history.Deletions) &^ (history.Events | history.InvalidPolicies | history.LingerRewind |
-	history.EarlierLevels | history.EntryKeys | history.ClockJumps | history.Moves | history.SpentGrants)
+	history.EarlierLevels | history.EntryKeys | history.ClockJumps | history.Moves | history.SpentGrants | history.SharedReserves)
 
 // TestAgree applies random log entries under random policies to State and to naive:
 // the engine's choices must fit the model's accounts, and results and views must follow from them.

@@ -16,7 +16,8 @@
 //   - Pacing only withholds tokens: without it, every level is the model's.
 //
 // The model does not cover these, and TestAgree's histories leave them out: the locks, keys and order of jobs (the
-// laws and TestEntryKeysInAnyHistory have them), events, the usage ledger, pool moves, grants with an optional release, policy
+// laws and TestEntryKeysInAnyHistory have them), events, the usage ledger, pool moves, grants with an optional release, a
+// min_share beside leave_tokens, policy
 // validation, real calendars and time zones, a clock that steps back by more than a window or jumps by five minutes,
 // feature levels below the latest, costs of 0 (except by meter) or above 2^32, sliding buckets with charges at more
 // than 65 instants of one period, and a wall clock that steps back while jobs wait for a full batch. The engine

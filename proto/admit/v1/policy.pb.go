@@ -1369,7 +1369,7 @@ type Lane struct {
 	// 0 to max_active - 1. Requires the pool's max_active.
 	LeaveSlots int64 `protobuf:"varint,2,opt,name=leave_slots,json=leaveSlots,proto3" json:"leave_slots,omitempty"`
 	// Per POOL bucket, the tokens that this lane and lower lanes leave for higher lanes, 0 to capacity - 1.
-	// Not for blocked or adaptive buckets.
+	// A lane that is owed its `min_share` may take them. Not for blocked or adaptive buckets.
 	LeaveTokens map[string]int64 `protobuf:"bytes,3,rep,name=leave_tokens,json=leaveTokens,proto3" json:"leave_tokens,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"varint,2,opt,name=value"`
 	// Maximum permits per tenant in one NextDue call, 1 to 1000. A batch counts once. Unset means no limit.
 	TenantCycleLimit *int64 `protobuf:"varint,4,opt,name=tenant_cycle_limit,json=tenantCycleLimit,proto3,oneof" json:"tenant_cycle_limit,omitempty"`
@@ -1385,9 +1385,9 @@ type Lane struct {
 	AccountThrottling bool `protobuf:"varint,7,opt,name=account_throttling,json=accountThrottling,proto3" json:"account_throttling,omitempty"`
 	// Retry settings for this lane's jobs. Each field that is unset is the pool's.
 	Retry *Retry `protobuf:"bytes,8,opt,name=retry,proto3" json:"retry,omitempty"`
-	// The percentage of scarce slots, workers or POOL tokens that this lane gets while higher lanes are busy, 1 to
-	// 99. The lanes' shares must total less than 100. Not allowed on the highest lane, nor with `leave_tokens` on
-	// this lane or a higher one, nor with `fairness.protect` and a refilling POOL bucket. Unset means strict priority.
+	// The percentage of scarce slots, workers, POOL tokens or an `all_tenants` value that this lane gets while higher
+	// lanes are busy, 1 to 99. The lanes' shares must total less than 100. Not allowed on the highest lane, nor with
+	// `fairness.protect` and a refilling POOL bucket. Unset means strict priority.
 	MinShare      *int64 `protobuf:"varint,9,opt,name=min_share,json=minShare,proto3,oneof" json:"min_share,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache

@@ -153,7 +153,8 @@ type PolicyServiceClient interface {
 	// or for a new tenant limits.tenants or limits.new_tenants_per_second).
 	Pause(ctx context.Context, in *PauseRequest, opts ...grpc.CallOption) (*PauseResponse, error)
 	// Resume ends a pause. Resuming a bucket also ends a pause caused by a
-	// provider's 429; resuming a tenant also resumes its TENANT buckets. Idempotent.
+	// provider's 429; resuming a tenant also resumes its TENANT buckets. Resuming a key,
+	// paused or not, also ends the retry delay of each of its jobs that is first in an order. Idempotent.
 	//
 	// Errors: as for Pause.
 	Resume(ctx context.Context, in *ResumeRequest, opts ...grpc.CallOption) (*ResumeResponse, error)
@@ -446,7 +447,8 @@ type PolicyServiceServer interface {
 	// or for a new tenant limits.tenants or limits.new_tenants_per_second).
 	Pause(context.Context, *PauseRequest) (*PauseResponse, error)
 	// Resume ends a pause. Resuming a bucket also ends a pause caused by a
-	// provider's 429; resuming a tenant also resumes its TENANT buckets. Idempotent.
+	// provider's 429; resuming a tenant also resumes its TENANT buckets. Resuming a key,
+	// paused or not, also ends the retry delay of each of its jobs that is first in an order. Idempotent.
 	//
 	// Errors: as for Pause.
 	Resume(context.Context, *ResumeRequest) (*ResumeResponse, error)

@@ -195,7 +195,7 @@ func everyRow() []admission.Row {
 		Limit: 1, Previous: 2, ChangedAt: 3, Cause: 4, Credit: 5, Stress: 6, FullFence: 7, Cut: 8, CutFence: 9, Successes: 10,
 		Runs: []admission.SignalRunRow{{Tenant: "t", Signals: 1, Since: 2}}, Reported: 11, NextRise: 12, NextFall: 13,
 		Blame:   admission.BlameRow{Scores: "\xff", Trust: 1, TrustUntil: 2, FirstCut: -1},
-		Breaker: admission.BreakerRow{Strikes: 1, Job: -2, Fence: 3, Cause: 4},
+		Breaker: admission.BreakerRow{Strikes: 1, Job: -2, Fence: 3, Cause: 4, RetryAt: 5},
 	}
 	bucket := admission.BucketRow{
 		Charge: charge, Used: 2, Rem: 3, At: 4, PausedUntil: 5, PausedByHand: true, Throttles: 6, UsedLimit: 7, Window: 8, Log: "\xff\x01",
@@ -222,6 +222,7 @@ func everyRow() []admission.Row {
 			}},
 			Keyed: []admission.ChargeRow{charge}, Fronts: fronts, ClassFronts: fronts,
 			RolloutFrom: "t", SealedAt: 1, RequeueFrom: 2, Edition: 3, Removed: true, RemovedKeys: []string{"ip"}, RemovedMeters: []string{"in"},
+			Resumes:   []admission.KeyResume{{Key: "k", Value: "v", AllTenants: true, Tenant: 1, Lock: "l"}},
 			Deletions: []admission.TenantDeletion{{Tenant: "t", Usage: true, Stopped: true, Table: 1, Index: 2, Position: 3}},
 			MinShares: []admission.MinShareRow{{
 				Lane: "l", Queued: true, SlotCredit: -1, SlotRate: -2, Since: 3, Buckets: []admission.TokenCreditRow{{Credit: -4, Scarce: true, Wanted: true}},
@@ -244,7 +245,7 @@ func everyRow() []admission.Row {
 			EntryTokensDue: 13, WaiterTokensDue: 14, AskingSince: 41, TimedOutAt: 42,
 			Seats: [4]admission.QueueStateRow{{Seat: 4, Key: 3, Seq: 5, WakeAt: 6}, {Seat: 7, Key: 1, Seq: 8, WakeAt: 9}, {Seat: 1, Key: 9, Seq: 2, WakeAt: 3}, {Seat: 4, Key: 2, Seq: 5, WakeAt: 6}},
 		},
-		admission.TurnRow{Pool: "p", Key: "host", Value: "v", Lane: "l", Tenant: "t", Tag: 1, Seq: 2, At: 3, Bucket: "b"},
+		admission.TurnRow{Pool: "p", Key: "host", Value: "v", Lane: "l", Tenant: "t", Tag: 1, Seq: 2, At: 3, Bucket: "b", Credits: "l=-1,", Owed: "m,"},
 		admission.PausedGroupRow{Tenant: 1, Group: "g"},
 		admission.QueueRow{
 			Tenant: 1, Lane: "l", Route: "r", Group: "g", Turn: 2, RipeFirst: 3, RipeSeq: 4, Track: "c", SizeMeter: "m", SizeLeast: 5, Parking: parking, FreedAt: 40, Since: 41,

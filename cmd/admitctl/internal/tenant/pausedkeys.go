@@ -52,7 +52,7 @@ func (a *app) addKeyFlags(resume *cobra.Command) {
 	key, whole := &admitv1.KeyTarget{}, resume.RunE
 	resume.Flags().StringVar(&key.Tenant, "tenant", "", "tenant of a KEY bucket, unless that has all_tenants")
 	resume.Flags().StringVar(&key.Value, "key", "", "value of a KEY bucket's key")
-	resume.Long += "\n\nWith --tenant and --key, resume one value of a KEY bucket and clear its backoff.\nJobs that wait for their own retry keep their due times."
+	resume.Long += "\n\nWith --tenant and --key, resume one value of a KEY bucket and clear its backoff.\nA job that waits for its own retry keeps its due time, unless it is first in an order."
 	one := a.Calls(func(ctx context.Context, c *client.Client, _ *cobra.Command, args []string) error {
 		key.Bucket = args[1]
 		if key.Value == "" {

@@ -301,7 +301,9 @@ type BreakerRow struct {
 	Fence int64 `protobuf:"varint,3,opt,name=fence,proto3" json:"fence,omitempty"`
 	// The kind of signal that last paused the key, as in AdaptiveRow.cause, or 0 if the key is
 	// not considered dead.
-	Cause         uint32 `protobuf:"varint,4,opt,name=cause,proto3" json:"cause,omitempty"`
+	Cause uint32 `protobuf:"varint,4,opt,name=cause,proto3" json:"cause,omitempty"`
+	// The latest retry of a job that failed meanwhile, in cluster time, or 0. Level 11.
+	RetryAt       int64 `protobuf:"varint,5,opt,name=retry_at,json=retryAt,proto3" json:"retry_at,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -360,6 +362,13 @@ func (x *BreakerRow) GetFence() int64 {
 func (x *BreakerRow) GetCause() uint32 {
 	if x != nil {
 		return x.Cause
+	}
+	return 0
+}
+
+func (x *BreakerRow) GetRetryAt() int64 {
+	if x != nil {
+		return x.RetryAt
 	}
 	return 0
 }
@@ -459,13 +468,14 @@ const file_admit_storage_v1_adaptive_proto_rawDesc = "" +
 	"\x05trust\x18\x02 \x01(\x03R\x05trust\x12\x1f\n" +
 	"\vtrust_until\x18\x03 \x01(\x03R\n" +
 	"trustUntil\x12\x1b\n" +
-	"\tfirst_cut\x18\x04 \x01(\x03R\bfirstCut\"d\n" +
+	"\tfirst_cut\x18\x04 \x01(\x03R\bfirstCut\"\x7f\n" +
 	"\n" +
 	"BreakerRow\x12\x18\n" +
 	"\astrikes\x18\x01 \x01(\x03R\astrikes\x12\x10\n" +
 	"\x03job\x18\x02 \x01(\x03R\x03job\x12\x14\n" +
 	"\x05fence\x18\x03 \x01(\x03R\x05fence\x12\x14\n" +
-	"\x05cause\x18\x04 \x01(\rR\x05cause\"V\n" +
+	"\x05cause\x18\x04 \x01(\rR\x05cause\x12\x19\n" +
+	"\bretry_at\x18\x05 \x01(\x03R\aretryAt\"V\n" +
 	"\fSignalRunRow\x12\x16\n" +
 	"\x06tenant\x18\x01 \x01(\tR\x06tenant\x12\x18\n" +
 	"\asignals\x18\x02 \x01(\x03R\asignals\x12\x14\n" +

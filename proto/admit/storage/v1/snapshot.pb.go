@@ -1199,7 +1199,9 @@ type PoolRow struct {
 	// Likewise, the meters. Level 10.
 	RemovedMeters []string `protobuf:"bytes,47,rep,name=removed_meters,json=removedMeters,proto3" json:"removed_meters,omitempty"`
 	// The accounts of the lanes with a `min_share`, by rank. Level 10.
-	MinShares     []*MinShareRow `protobuf:"bytes,48,rep,name=min_shares,json=minShares,proto3" json:"min_shares,omitempty"`
+	MinShares []*MinShareRow `protobuf:"bytes,48,rep,name=min_shares,json=minShares,proto3" json:"min_shares,omitempty"`
+	// The resumed keys whose orders have yet to be examined, in turn. Level 11.
+	Resumes       []*KeyResume `protobuf:"bytes,49,rep,name=resumes,proto3" json:"resumes,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1416,6 +1418,95 @@ func (x *PoolRow) GetMinShares() []*MinShareRow {
 	return nil
 }
 
+func (x *PoolRow) GetResumes() []*KeyResume {
+	if x != nil {
+		return x.Resumes
+	}
+	return nil
+}
+
+// KeyResume is the progress of the scan for a resumed key; see admission/due_order_resume.go.
+type KeyResume struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The name of the request key.
+	Key string `protobuf:"bytes,1,opt,name=key,proto3" json:"key,omitempty"`
+	// Its value.
+	Value string `protobuf:"bytes,2,opt,name=value,proto3" json:"value,omitempty"`
+	// Whether the scan goes on to the later tenants.
+	AllTenants bool `protobuf:"varint,3,opt,name=all_tenants,json=allTenants,proto3" json:"all_tenants,omitempty"`
+	// The number of the tenant that it has reached.
+	Tenant uint64 `protobuf:"varint,4,opt,name=tenant,proto3" json:"tenant,omitempty"`
+	// The least lock key that it has yet to examine.
+	Lock          string `protobuf:"bytes,5,opt,name=lock,proto3" json:"lock,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *KeyResume) Reset() {
+	*x = KeyResume{}
+	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[9]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *KeyResume) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*KeyResume) ProtoMessage() {}
+
+func (x *KeyResume) ProtoReflect() protoreflect.Message {
+	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[9]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use KeyResume.ProtoReflect.Descriptor instead.
+func (*KeyResume) Descriptor() ([]byte, []int) {
+	return file_admit_storage_v1_snapshot_proto_rawDescGZIP(), []int{9}
+}
+
+func (x *KeyResume) GetKey() string {
+	if x != nil {
+		return x.Key
+	}
+	return ""
+}
+
+func (x *KeyResume) GetValue() string {
+	if x != nil {
+		return x.Value
+	}
+	return ""
+}
+
+func (x *KeyResume) GetAllTenants() bool {
+	if x != nil {
+		return x.AllTenants
+	}
+	return false
+}
+
+func (x *KeyResume) GetTenant() uint64 {
+	if x != nil {
+		return x.Tenant
+	}
+	return 0
+}
+
+func (x *KeyResume) GetLock() string {
+	if x != nil {
+		return x.Lock
+	}
+	return ""
+}
+
 // MinShareRow is the account of a lane with a `min_share`. Amounts are in percent: a token, or a
 // slot for a microsecond, is 100.
 type MinShareRow struct {
@@ -1438,7 +1529,7 @@ type MinShareRow struct {
 
 func (x *MinShareRow) Reset() {
 	*x = MinShareRow{}
-	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[9]
+	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[10]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1450,7 +1541,7 @@ func (x *MinShareRow) String() string {
 func (*MinShareRow) ProtoMessage() {}
 
 func (x *MinShareRow) ProtoReflect() protoreflect.Message {
-	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[9]
+	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[10]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1463,7 +1554,7 @@ func (x *MinShareRow) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MinShareRow.ProtoReflect.Descriptor instead.
 func (*MinShareRow) Descriptor() ([]byte, []int) {
-	return file_admit_storage_v1_snapshot_proto_rawDescGZIP(), []int{9}
+	return file_admit_storage_v1_snapshot_proto_rawDescGZIP(), []int{10}
 }
 
 func (x *MinShareRow) GetLane() string {
@@ -1523,7 +1614,7 @@ type TokenCreditRow struct {
 
 func (x *TokenCreditRow) Reset() {
 	*x = TokenCreditRow{}
-	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[10]
+	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[11]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1535,7 +1626,7 @@ func (x *TokenCreditRow) String() string {
 func (*TokenCreditRow) ProtoMessage() {}
 
 func (x *TokenCreditRow) ProtoReflect() protoreflect.Message {
-	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[10]
+	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[11]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1548,7 +1639,7 @@ func (x *TokenCreditRow) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TokenCreditRow.ProtoReflect.Descriptor instead.
 func (*TokenCreditRow) Descriptor() ([]byte, []int) {
-	return file_admit_storage_v1_snapshot_proto_rawDescGZIP(), []int{10}
+	return file_admit_storage_v1_snapshot_proto_rawDescGZIP(), []int{11}
 }
 
 func (x *TokenCreditRow) GetCredit() int64 {
@@ -1593,7 +1684,7 @@ type TenantDeletion struct {
 
 func (x *TenantDeletion) Reset() {
 	*x = TenantDeletion{}
-	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[11]
+	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[12]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1605,7 +1696,7 @@ func (x *TenantDeletion) String() string {
 func (*TenantDeletion) ProtoMessage() {}
 
 func (x *TenantDeletion) ProtoReflect() protoreflect.Message {
-	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[11]
+	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[12]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1618,7 +1709,7 @@ func (x *TenantDeletion) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TenantDeletion.ProtoReflect.Descriptor instead.
 func (*TenantDeletion) Descriptor() ([]byte, []int) {
-	return file_admit_storage_v1_snapshot_proto_rawDescGZIP(), []int{11}
+	return file_admit_storage_v1_snapshot_proto_rawDescGZIP(), []int{12}
 }
 
 func (x *TenantDeletion) GetTenant() string {
@@ -1683,7 +1774,7 @@ type EditionRow struct {
 
 func (x *EditionRow) Reset() {
 	*x = EditionRow{}
-	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[12]
+	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[13]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1695,7 +1786,7 @@ func (x *EditionRow) String() string {
 func (*EditionRow) ProtoMessage() {}
 
 func (x *EditionRow) ProtoReflect() protoreflect.Message {
-	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[12]
+	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[13]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1708,7 +1799,7 @@ func (x *EditionRow) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use EditionRow.ProtoReflect.Descriptor instead.
 func (*EditionRow) Descriptor() ([]byte, []int) {
-	return file_admit_storage_v1_snapshot_proto_rawDescGZIP(), []int{12}
+	return file_admit_storage_v1_snapshot_proto_rawDescGZIP(), []int{13}
 }
 
 func (x *EditionRow) GetPool() string {
@@ -1766,7 +1857,7 @@ type BusyPeriodRow struct {
 
 func (x *BusyPeriodRow) Reset() {
 	*x = BusyPeriodRow{}
-	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[13]
+	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[14]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1778,7 +1869,7 @@ func (x *BusyPeriodRow) String() string {
 func (*BusyPeriodRow) ProtoMessage() {}
 
 func (x *BusyPeriodRow) ProtoReflect() protoreflect.Message {
-	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[13]
+	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[14]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1791,7 +1882,7 @@ func (x *BusyPeriodRow) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BusyPeriodRow.ProtoReflect.Descriptor instead.
 func (*BusyPeriodRow) Descriptor() ([]byte, []int) {
-	return file_admit_storage_v1_snapshot_proto_rawDescGZIP(), []int{13}
+	return file_admit_storage_v1_snapshot_proto_rawDescGZIP(), []int{14}
 }
 
 func (x *BusyPeriodRow) GetBucket() string {
@@ -1851,7 +1942,7 @@ type PollLeaseRow struct {
 
 func (x *PollLeaseRow) Reset() {
 	*x = PollLeaseRow{}
-	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[14]
+	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[15]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1863,7 +1954,7 @@ func (x *PollLeaseRow) String() string {
 func (*PollLeaseRow) ProtoMessage() {}
 
 func (x *PollLeaseRow) ProtoReflect() protoreflect.Message {
-	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[14]
+	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[15]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1876,7 +1967,7 @@ func (x *PollLeaseRow) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PollLeaseRow.ProtoReflect.Descriptor instead.
 func (*PollLeaseRow) Descriptor() ([]byte, []int) {
-	return file_admit_storage_v1_snapshot_proto_rawDescGZIP(), []int{14}
+	return file_admit_storage_v1_snapshot_proto_rawDescGZIP(), []int{15}
 }
 
 func (x *PollLeaseRow) GetRenewed() int64 {
@@ -1970,7 +2061,7 @@ type LaneRow struct {
 
 func (x *LaneRow) Reset() {
 	*x = LaneRow{}
-	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[15]
+	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1982,7 +2073,7 @@ func (x *LaneRow) String() string {
 func (*LaneRow) ProtoMessage() {}
 
 func (x *LaneRow) ProtoReflect() protoreflect.Message {
-	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[15]
+	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1995,7 +2086,7 @@ func (x *LaneRow) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LaneRow.ProtoReflect.Descriptor instead.
 func (*LaneRow) Descriptor() ([]byte, []int) {
-	return file_admit_storage_v1_snapshot_proto_rawDescGZIP(), []int{15}
+	return file_admit_storage_v1_snapshot_proto_rawDescGZIP(), []int{16}
 }
 
 func (x *LaneRow) GetName() string {
@@ -2111,7 +2202,7 @@ type TenantRow struct {
 
 func (x *TenantRow) Reset() {
 	*x = TenantRow{}
-	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[16]
+	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2123,7 +2214,7 @@ func (x *TenantRow) String() string {
 func (*TenantRow) ProtoMessage() {}
 
 func (x *TenantRow) ProtoReflect() protoreflect.Message {
-	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[16]
+	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2136,7 +2227,7 @@ func (x *TenantRow) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TenantRow.ProtoReflect.Descriptor instead.
 func (*TenantRow) Descriptor() ([]byte, []int) {
-	return file_admit_storage_v1_snapshot_proto_rawDescGZIP(), []int{16}
+	return file_admit_storage_v1_snapshot_proto_rawDescGZIP(), []int{17}
 }
 
 func (x *TenantRow) GetNum() uint64 {
@@ -2290,7 +2381,7 @@ type DemandRow struct {
 
 func (x *DemandRow) Reset() {
 	*x = DemandRow{}
-	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[17]
+	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2302,7 +2393,7 @@ func (x *DemandRow) String() string {
 func (*DemandRow) ProtoMessage() {}
 
 func (x *DemandRow) ProtoReflect() protoreflect.Message {
-	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[17]
+	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2315,7 +2406,7 @@ func (x *DemandRow) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DemandRow.ProtoReflect.Descriptor instead.
 func (*DemandRow) Descriptor() ([]byte, []int) {
-	return file_admit_storage_v1_snapshot_proto_rawDescGZIP(), []int{17}
+	return file_admit_storage_v1_snapshot_proto_rawDescGZIP(), []int{18}
 }
 
 func (x *DemandRow) GetTenant() uint64 {
@@ -2492,7 +2583,7 @@ type SeatRow struct {
 
 func (x *SeatRow) Reset() {
 	*x = SeatRow{}
-	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[18]
+	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2504,7 +2595,7 @@ func (x *SeatRow) String() string {
 func (*SeatRow) ProtoMessage() {}
 
 func (x *SeatRow) ProtoReflect() protoreflect.Message {
-	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[18]
+	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2517,7 +2608,7 @@ func (x *SeatRow) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SeatRow.ProtoReflect.Descriptor instead.
 func (*SeatRow) Descriptor() ([]byte, []int) {
-	return file_admit_storage_v1_snapshot_proto_rawDescGZIP(), []int{18}
+	return file_admit_storage_v1_snapshot_proto_rawDescGZIP(), []int{19}
 }
 
 func (x *SeatRow) GetSeat() uint32 {
@@ -2606,7 +2697,7 @@ type QueueRow struct {
 
 func (x *QueueRow) Reset() {
 	*x = QueueRow{}
-	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[19]
+	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[20]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2618,7 +2709,7 @@ func (x *QueueRow) String() string {
 func (*QueueRow) ProtoMessage() {}
 
 func (x *QueueRow) ProtoReflect() protoreflect.Message {
-	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[19]
+	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[20]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2631,7 +2722,7 @@ func (x *QueueRow) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use QueueRow.ProtoReflect.Descriptor instead.
 func (*QueueRow) Descriptor() ([]byte, []int) {
-	return file_admit_storage_v1_snapshot_proto_rawDescGZIP(), []int{19}
+	return file_admit_storage_v1_snapshot_proto_rawDescGZIP(), []int{20}
 }
 
 func (x *QueueRow) GetTenant() uint64 {
@@ -2794,7 +2885,7 @@ type PausedGroupRow struct {
 
 func (x *PausedGroupRow) Reset() {
 	*x = PausedGroupRow{}
-	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[20]
+	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[21]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2806,7 +2897,7 @@ func (x *PausedGroupRow) String() string {
 func (*PausedGroupRow) ProtoMessage() {}
 
 func (x *PausedGroupRow) ProtoReflect() protoreflect.Message {
-	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[20]
+	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[21]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2819,7 +2910,7 @@ func (x *PausedGroupRow) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PausedGroupRow.ProtoReflect.Descriptor instead.
 func (*PausedGroupRow) Descriptor() ([]byte, []int) {
-	return file_admit_storage_v1_snapshot_proto_rawDescGZIP(), []int{20}
+	return file_admit_storage_v1_snapshot_proto_rawDescGZIP(), []int{21}
 }
 
 func (x *PausedGroupRow) GetTenant() uint64 {
@@ -2859,7 +2950,7 @@ type CalendarRow struct {
 
 func (x *CalendarRow) Reset() {
 	*x = CalendarRow{}
-	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[21]
+	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[22]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2871,7 +2962,7 @@ func (x *CalendarRow) String() string {
 func (*CalendarRow) ProtoMessage() {}
 
 func (x *CalendarRow) ProtoReflect() protoreflect.Message {
-	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[21]
+	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[22]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2884,7 +2975,7 @@ func (x *CalendarRow) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CalendarRow.ProtoReflect.Descriptor instead.
 func (*CalendarRow) Descriptor() ([]byte, []int) {
-	return file_admit_storage_v1_snapshot_proto_rawDescGZIP(), []int{21}
+	return file_admit_storage_v1_snapshot_proto_rawDescGZIP(), []int{22}
 }
 
 func (x *CalendarRow) GetCalendar() *Calendar {
@@ -2960,7 +3051,7 @@ type TrackRow struct {
 
 func (x *TrackRow) Reset() {
 	*x = TrackRow{}
-	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[22]
+	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[23]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2972,7 +3063,7 @@ func (x *TrackRow) String() string {
 func (*TrackRow) ProtoMessage() {}
 
 func (x *TrackRow) ProtoReflect() protoreflect.Message {
-	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[22]
+	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[23]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2985,7 +3076,7 @@ func (x *TrackRow) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TrackRow.ProtoReflect.Descriptor instead.
 func (*TrackRow) Descriptor() ([]byte, []int) {
-	return file_admit_storage_v1_snapshot_proto_rawDescGZIP(), []int{22}
+	return file_admit_storage_v1_snapshot_proto_rawDescGZIP(), []int{23}
 }
 
 func (x *TrackRow) GetLane() string {
@@ -3068,7 +3159,7 @@ type FrontRow struct {
 
 func (x *FrontRow) Reset() {
 	*x = FrontRow{}
-	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[23]
+	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[24]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3080,7 +3171,7 @@ func (x *FrontRow) String() string {
 func (*FrontRow) ProtoMessage() {}
 
 func (x *FrontRow) ProtoReflect() protoreflect.Message {
-	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[23]
+	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[24]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3093,7 +3184,7 @@ func (x *FrontRow) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FrontRow.ProtoReflect.Descriptor instead.
 func (*FrontRow) Descriptor() ([]byte, []int) {
-	return file_admit_storage_v1_snapshot_proto_rawDescGZIP(), []int{23}
+	return file_admit_storage_v1_snapshot_proto_rawDescGZIP(), []int{24}
 }
 
 func (x *FrontRow) GetMark() int64 {
@@ -3202,7 +3293,7 @@ const file_admit_storage_v1_snapshot_proto_rawDesc = "" +
 	"applied_by\x18\x04 \x01(\tR\tappliedBy\"T\n" +
 	"\x06PutRow\x12\x12\n" +
 	"\x04pool\x18\x01 \x01(\tR\x04pool\x126\n" +
-	"\x06tenant\x18\x02 \x01(\v2\x1e.admit.storage.v1.TenantPolicyR\x06tenant\"\xdb\b\n" +
+	"\x06tenant\x18\x02 \x01(\v2\x1e.admit.storage.v1.TenantPolicyR\x06tenant\"\x92\t\n" +
 	"\aPoolRow\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x10\n" +
 	"\x03num\x18\x02 \x01(\rR\x03num\x12\x1d\n" +
@@ -3232,7 +3323,15 @@ const file_admit_storage_v1_snapshot_proto_rawDesc = "" +
 	"\fremoved_keys\x18. \x03(\tR\vremovedKeys\x12%\n" +
 	"\x0eremoved_meters\x18/ \x03(\tR\rremovedMeters\x12<\n" +
 	"\n" +
-	"min_shares\x180 \x03(\v2\x1d.admit.storage.v1.MinShareRowR\tminShares\"\xc9\x01\n" +
+	"min_shares\x180 \x03(\v2\x1d.admit.storage.v1.MinShareRowR\tminShares\x125\n" +
+	"\aresumes\x181 \x03(\v2\x1b.admit.storage.v1.KeyResumeR\aresumes\"\x80\x01\n" +
+	"\tKeyResume\x12\x10\n" +
+	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
+	"\x05value\x18\x02 \x01(\tR\x05value\x12\x1f\n" +
+	"\vall_tenants\x18\x03 \x01(\bR\n" +
+	"allTenants\x12\x16\n" +
+	"\x06tenant\x18\x04 \x01(\x04R\x06tenant\x12\x12\n" +
+	"\x04lock\x18\x05 \x01(\tR\x04lock\"\xc9\x01\n" +
 	"\vMinShareRow\x12\x12\n" +
 	"\x04lane\x18\x01 \x01(\tR\x04lane\x12\x16\n" +
 	"\x06queued\x18\x02 \x01(\bR\x06queued\x12\x1f\n" +
@@ -3398,7 +3497,7 @@ func file_admit_storage_v1_snapshot_proto_rawDescGZIP() []byte {
 	return file_admit_storage_v1_snapshot_proto_rawDescData
 }
 
-var file_admit_storage_v1_snapshot_proto_msgTypes = make([]protoimpl.MessageInfo, 24)
+var file_admit_storage_v1_snapshot_proto_msgTypes = make([]protoimpl.MessageInfo, 25)
 var file_admit_storage_v1_snapshot_proto_goTypes = []any{
 	(*SnapshotHeader)(nil), // 0: admit.storage.v1.SnapshotHeader
 	(*MemoryRow)(nil),      // 1: admit.storage.v1.MemoryRow
@@ -3409,118 +3508,120 @@ var file_admit_storage_v1_snapshot_proto_goTypes = []any{
 	(*RevisionRow)(nil),    // 6: admit.storage.v1.RevisionRow
 	(*PutRow)(nil),         // 7: admit.storage.v1.PutRow
 	(*PoolRow)(nil),        // 8: admit.storage.v1.PoolRow
-	(*MinShareRow)(nil),    // 9: admit.storage.v1.MinShareRow
-	(*TokenCreditRow)(nil), // 10: admit.storage.v1.TokenCreditRow
-	(*TenantDeletion)(nil), // 11: admit.storage.v1.TenantDeletion
-	(*EditionRow)(nil),     // 12: admit.storage.v1.EditionRow
-	(*BusyPeriodRow)(nil),  // 13: admit.storage.v1.BusyPeriodRow
-	(*PollLeaseRow)(nil),   // 14: admit.storage.v1.PollLeaseRow
-	(*LaneRow)(nil),        // 15: admit.storage.v1.LaneRow
-	(*TenantRow)(nil),      // 16: admit.storage.v1.TenantRow
-	(*DemandRow)(nil),      // 17: admit.storage.v1.DemandRow
-	(*SeatRow)(nil),        // 18: admit.storage.v1.SeatRow
-	(*QueueRow)(nil),       // 19: admit.storage.v1.QueueRow
-	(*PausedGroupRow)(nil), // 20: admit.storage.v1.PausedGroupRow
-	(*CalendarRow)(nil),    // 21: admit.storage.v1.CalendarRow
-	(*TrackRow)(nil),       // 22: admit.storage.v1.TrackRow
-	(*FrontRow)(nil),       // 23: admit.storage.v1.FrontRow
-	(*ClockRow)(nil),       // 24: admit.storage.v1.ClockRow
-	(*KeyRow)(nil),         // 25: admit.storage.v1.KeyRow
-	(*TurnRow)(nil),        // 26: admit.storage.v1.TurnRow
-	(*EntryRow)(nil),       // 27: admit.storage.v1.EntryRow
-	(*PermitRow)(nil),      // 28: admit.storage.v1.PermitRow
-	(*EndedRow)(nil),       // 29: admit.storage.v1.EndedRow
-	(*RequestRow)(nil),     // 30: admit.storage.v1.RequestRow
-	(*WaiterRow)(nil),      // 31: admit.storage.v1.WaiterRow
-	(*DoneRow)(nil),        // 32: admit.storage.v1.DoneRow
-	(*PartRow)(nil),        // 33: admit.storage.v1.PartRow
-	(*LayerRow)(nil),       // 34: admit.storage.v1.LayerRow
-	(*ReceiptRow)(nil),     // 35: admit.storage.v1.ReceiptRow
-	(*StreamRow)(nil),      // 36: admit.storage.v1.StreamRow
-	(*EventRow)(nil),       // 37: admit.storage.v1.EventRow
-	(*ConsumerRow)(nil),    // 38: admit.storage.v1.ConsumerRow
-	(*OpenPauseRow)(nil),   // 39: admit.storage.v1.OpenPauseRow
-	(*UsageDayRow)(nil),    // 40: admit.storage.v1.UsageDayRow
-	(*UsageRow)(nil),       // 41: admit.storage.v1.UsageRow
-	(*FinishedRow)(nil),    // 42: admit.storage.v1.FinishedRow
-	(*UsageResetRow)(nil),  // 43: admit.storage.v1.UsageResetRow
-	(*Policy)(nil),         // 44: admit.storage.v1.Policy
-	(*TenantPolicy)(nil),   // 45: admit.storage.v1.TenantPolicy
-	(*BucketRow)(nil),      // 46: admit.storage.v1.BucketRow
-	(*ChargeRow)(nil),      // 47: admit.storage.v1.ChargeRow
-	(*SweepRow)(nil),       // 48: admit.storage.v1.SweepRow
-	(*PoolPolicy)(nil),     // 49: admit.storage.v1.PoolPolicy
-	(*BillingPeriod)(nil),  // 50: admit.storage.v1.BillingPeriod
-	(*ParkingRow)(nil),     // 51: admit.storage.v1.ParkingRow
-	(*TicketRow)(nil),      // 52: admit.storage.v1.TicketRow
-	(*Calendar)(nil),       // 53: admit.storage.v1.Calendar
+	(*KeyResume)(nil),      // 9: admit.storage.v1.KeyResume
+	(*MinShareRow)(nil),    // 10: admit.storage.v1.MinShareRow
+	(*TokenCreditRow)(nil), // 11: admit.storage.v1.TokenCreditRow
+	(*TenantDeletion)(nil), // 12: admit.storage.v1.TenantDeletion
+	(*EditionRow)(nil),     // 13: admit.storage.v1.EditionRow
+	(*BusyPeriodRow)(nil),  // 14: admit.storage.v1.BusyPeriodRow
+	(*PollLeaseRow)(nil),   // 15: admit.storage.v1.PollLeaseRow
+	(*LaneRow)(nil),        // 16: admit.storage.v1.LaneRow
+	(*TenantRow)(nil),      // 17: admit.storage.v1.TenantRow
+	(*DemandRow)(nil),      // 18: admit.storage.v1.DemandRow
+	(*SeatRow)(nil),        // 19: admit.storage.v1.SeatRow
+	(*QueueRow)(nil),       // 20: admit.storage.v1.QueueRow
+	(*PausedGroupRow)(nil), // 21: admit.storage.v1.PausedGroupRow
+	(*CalendarRow)(nil),    // 22: admit.storage.v1.CalendarRow
+	(*TrackRow)(nil),       // 23: admit.storage.v1.TrackRow
+	(*FrontRow)(nil),       // 24: admit.storage.v1.FrontRow
+	(*ClockRow)(nil),       // 25: admit.storage.v1.ClockRow
+	(*KeyRow)(nil),         // 26: admit.storage.v1.KeyRow
+	(*TurnRow)(nil),        // 27: admit.storage.v1.TurnRow
+	(*EntryRow)(nil),       // 28: admit.storage.v1.EntryRow
+	(*PermitRow)(nil),      // 29: admit.storage.v1.PermitRow
+	(*EndedRow)(nil),       // 30: admit.storage.v1.EndedRow
+	(*RequestRow)(nil),     // 31: admit.storage.v1.RequestRow
+	(*WaiterRow)(nil),      // 32: admit.storage.v1.WaiterRow
+	(*DoneRow)(nil),        // 33: admit.storage.v1.DoneRow
+	(*PartRow)(nil),        // 34: admit.storage.v1.PartRow
+	(*LayerRow)(nil),       // 35: admit.storage.v1.LayerRow
+	(*ReceiptRow)(nil),     // 36: admit.storage.v1.ReceiptRow
+	(*StreamRow)(nil),      // 37: admit.storage.v1.StreamRow
+	(*EventRow)(nil),       // 38: admit.storage.v1.EventRow
+	(*ConsumerRow)(nil),    // 39: admit.storage.v1.ConsumerRow
+	(*OpenPauseRow)(nil),   // 40: admit.storage.v1.OpenPauseRow
+	(*UsageDayRow)(nil),    // 41: admit.storage.v1.UsageDayRow
+	(*UsageRow)(nil),       // 42: admit.storage.v1.UsageRow
+	(*FinishedRow)(nil),    // 43: admit.storage.v1.FinishedRow
+	(*UsageResetRow)(nil),  // 44: admit.storage.v1.UsageResetRow
+	(*Policy)(nil),         // 45: admit.storage.v1.Policy
+	(*TenantPolicy)(nil),   // 46: admit.storage.v1.TenantPolicy
+	(*BucketRow)(nil),      // 47: admit.storage.v1.BucketRow
+	(*ChargeRow)(nil),      // 48: admit.storage.v1.ChargeRow
+	(*SweepRow)(nil),       // 49: admit.storage.v1.SweepRow
+	(*PoolPolicy)(nil),     // 50: admit.storage.v1.PoolPolicy
+	(*BillingPeriod)(nil),  // 51: admit.storage.v1.BillingPeriod
+	(*ParkingRow)(nil),     // 52: admit.storage.v1.ParkingRow
+	(*TicketRow)(nil),      // 53: admit.storage.v1.TicketRow
+	(*Calendar)(nil),       // 54: admit.storage.v1.Calendar
 }
 var file_admit_storage_v1_snapshot_proto_depIdxs = []int32{
-	24, // 0: admit.storage.v1.SnapshotHeader.clock:type_name -> admit.storage.v1.ClockRow
+	25, // 0: admit.storage.v1.SnapshotHeader.clock:type_name -> admit.storage.v1.ClockRow
 	1,  // 1: admit.storage.v1.SnapshotHeader.memory:type_name -> admit.storage.v1.MemoryRow
 	4,  // 2: admit.storage.v1.Row.policy:type_name -> admit.storage.v1.PolicyRow
 	6,  // 3: admit.storage.v1.Row.revision:type_name -> admit.storage.v1.RevisionRow
 	8,  // 4: admit.storage.v1.Row.pool:type_name -> admit.storage.v1.PoolRow
-	12, // 5: admit.storage.v1.Row.edition:type_name -> admit.storage.v1.EditionRow
+	13, // 5: admit.storage.v1.Row.edition:type_name -> admit.storage.v1.EditionRow
 	7,  // 6: admit.storage.v1.Row.put:type_name -> admit.storage.v1.PutRow
-	16, // 7: admit.storage.v1.Row.tenant:type_name -> admit.storage.v1.TenantRow
-	25, // 8: admit.storage.v1.Row.key:type_name -> admit.storage.v1.KeyRow
-	26, // 9: admit.storage.v1.Row.turn:type_name -> admit.storage.v1.TurnRow
-	17, // 10: admit.storage.v1.Row.demand:type_name -> admit.storage.v1.DemandRow
-	19, // 11: admit.storage.v1.Row.queue:type_name -> admit.storage.v1.QueueRow
-	27, // 12: admit.storage.v1.Row.entry:type_name -> admit.storage.v1.EntryRow
-	28, // 13: admit.storage.v1.Row.permit:type_name -> admit.storage.v1.PermitRow
-	29, // 14: admit.storage.v1.Row.ended:type_name -> admit.storage.v1.EndedRow
-	30, // 15: admit.storage.v1.Row.request:type_name -> admit.storage.v1.RequestRow
-	31, // 16: admit.storage.v1.Row.waiter:type_name -> admit.storage.v1.WaiterRow
-	32, // 17: admit.storage.v1.Row.done:type_name -> admit.storage.v1.DoneRow
-	33, // 18: admit.storage.v1.Row.part:type_name -> admit.storage.v1.PartRow
-	20, // 19: admit.storage.v1.Row.paused_group:type_name -> admit.storage.v1.PausedGroupRow
-	34, // 20: admit.storage.v1.Row.layer:type_name -> admit.storage.v1.LayerRow
-	35, // 21: admit.storage.v1.Row.receipt:type_name -> admit.storage.v1.ReceiptRow
-	36, // 22: admit.storage.v1.Row.stream:type_name -> admit.storage.v1.StreamRow
-	37, // 23: admit.storage.v1.Row.event:type_name -> admit.storage.v1.EventRow
-	38, // 24: admit.storage.v1.Row.consumer:type_name -> admit.storage.v1.ConsumerRow
-	39, // 25: admit.storage.v1.Row.open_pause:type_name -> admit.storage.v1.OpenPauseRow
-	40, // 26: admit.storage.v1.Row.usage_day:type_name -> admit.storage.v1.UsageDayRow
-	41, // 27: admit.storage.v1.Row.usage:type_name -> admit.storage.v1.UsageRow
-	42, // 28: admit.storage.v1.Row.finished:type_name -> admit.storage.v1.FinishedRow
-	43, // 29: admit.storage.v1.Row.usage_reset:type_name -> admit.storage.v1.UsageResetRow
-	44, // 30: admit.storage.v1.PolicyRow.policy:type_name -> admit.storage.v1.Policy
-	44, // 31: admit.storage.v1.PolicyRow.draining:type_name -> admit.storage.v1.Policy
+	17, // 7: admit.storage.v1.Row.tenant:type_name -> admit.storage.v1.TenantRow
+	26, // 8: admit.storage.v1.Row.key:type_name -> admit.storage.v1.KeyRow
+	27, // 9: admit.storage.v1.Row.turn:type_name -> admit.storage.v1.TurnRow
+	18, // 10: admit.storage.v1.Row.demand:type_name -> admit.storage.v1.DemandRow
+	20, // 11: admit.storage.v1.Row.queue:type_name -> admit.storage.v1.QueueRow
+	28, // 12: admit.storage.v1.Row.entry:type_name -> admit.storage.v1.EntryRow
+	29, // 13: admit.storage.v1.Row.permit:type_name -> admit.storage.v1.PermitRow
+	30, // 14: admit.storage.v1.Row.ended:type_name -> admit.storage.v1.EndedRow
+	31, // 15: admit.storage.v1.Row.request:type_name -> admit.storage.v1.RequestRow
+	32, // 16: admit.storage.v1.Row.waiter:type_name -> admit.storage.v1.WaiterRow
+	33, // 17: admit.storage.v1.Row.done:type_name -> admit.storage.v1.DoneRow
+	34, // 18: admit.storage.v1.Row.part:type_name -> admit.storage.v1.PartRow
+	21, // 19: admit.storage.v1.Row.paused_group:type_name -> admit.storage.v1.PausedGroupRow
+	35, // 20: admit.storage.v1.Row.layer:type_name -> admit.storage.v1.LayerRow
+	36, // 21: admit.storage.v1.Row.receipt:type_name -> admit.storage.v1.ReceiptRow
+	37, // 22: admit.storage.v1.Row.stream:type_name -> admit.storage.v1.StreamRow
+	38, // 23: admit.storage.v1.Row.event:type_name -> admit.storage.v1.EventRow
+	39, // 24: admit.storage.v1.Row.consumer:type_name -> admit.storage.v1.ConsumerRow
+	40, // 25: admit.storage.v1.Row.open_pause:type_name -> admit.storage.v1.OpenPauseRow
+	41, // 26: admit.storage.v1.Row.usage_day:type_name -> admit.storage.v1.UsageDayRow
+	42, // 27: admit.storage.v1.Row.usage:type_name -> admit.storage.v1.UsageRow
+	43, // 28: admit.storage.v1.Row.finished:type_name -> admit.storage.v1.FinishedRow
+	44, // 29: admit.storage.v1.Row.usage_reset:type_name -> admit.storage.v1.UsageResetRow
+	45, // 30: admit.storage.v1.PolicyRow.policy:type_name -> admit.storage.v1.Policy
+	45, // 31: admit.storage.v1.PolicyRow.draining:type_name -> admit.storage.v1.Policy
 	5,  // 32: admit.storage.v1.PolicyRow.moves:type_name -> admit.storage.v1.PoolMove
-	44, // 33: admit.storage.v1.RevisionRow.policy:type_name -> admit.storage.v1.Policy
-	45, // 34: admit.storage.v1.PutRow.tenant:type_name -> admit.storage.v1.TenantPolicy
-	15, // 35: admit.storage.v1.PoolRow.lanes:type_name -> admit.storage.v1.LaneRow
-	46, // 36: admit.storage.v1.PoolRow.buckets:type_name -> admit.storage.v1.BucketRow
-	47, // 37: admit.storage.v1.PoolRow.fair:type_name -> admit.storage.v1.ChargeRow
-	46, // 38: admit.storage.v1.PoolRow.new_tenants:type_name -> admit.storage.v1.BucketRow
-	47, // 39: admit.storage.v1.PoolRow.keyed:type_name -> admit.storage.v1.ChargeRow
-	21, // 40: admit.storage.v1.PoolRow.calendars:type_name -> admit.storage.v1.CalendarRow
-	22, // 41: admit.storage.v1.PoolRow.tracks:type_name -> admit.storage.v1.TrackRow
-	23, // 42: admit.storage.v1.PoolRow.fronts:type_name -> admit.storage.v1.FrontRow
-	48, // 43: admit.storage.v1.PoolRow.sweep:type_name -> admit.storage.v1.SweepRow
-	23, // 44: admit.storage.v1.PoolRow.class_fronts:type_name -> admit.storage.v1.FrontRow
-	13, // 45: admit.storage.v1.PoolRow.busy_periods:type_name -> admit.storage.v1.BusyPeriodRow
-	11, // 46: admit.storage.v1.PoolRow.deletions:type_name -> admit.storage.v1.TenantDeletion
-	9,  // 47: admit.storage.v1.PoolRow.min_shares:type_name -> admit.storage.v1.MinShareRow
-	10, // 48: admit.storage.v1.MinShareRow.buckets:type_name -> admit.storage.v1.TokenCreditRow
-	49, // 49: admit.storage.v1.EditionRow.policy:type_name -> admit.storage.v1.PoolPolicy
-	14, // 50: admit.storage.v1.LaneRow.lease:type_name -> admit.storage.v1.PollLeaseRow
-	46, // 51: admit.storage.v1.TenantRow.buckets:type_name -> admit.storage.v1.BucketRow
-	50, // 52: admit.storage.v1.TenantRow.periods:type_name -> admit.storage.v1.BillingPeriod
-	48, // 53: admit.storage.v1.TenantRow.sweep:type_name -> admit.storage.v1.SweepRow
-	18, // 54: admit.storage.v1.DemandRow.seats:type_name -> admit.storage.v1.SeatRow
-	14, // 55: admit.storage.v1.DemandRow.lease:type_name -> admit.storage.v1.PollLeaseRow
-	51, // 56: admit.storage.v1.QueueRow.parking:type_name -> admit.storage.v1.ParkingRow
-	52, // 57: admit.storage.v1.QueueRow.ticket:type_name -> admit.storage.v1.TicketRow
-	53, // 58: admit.storage.v1.CalendarRow.calendar:type_name -> admit.storage.v1.Calendar
-	14, // 59: admit.storage.v1.TrackRow.category_lease:type_name -> admit.storage.v1.PollLeaseRow
-	60, // [60:60] is the sub-list for method output_type
-	60, // [60:60] is the sub-list for method input_type
-	60, // [60:60] is the sub-list for extension type_name
-	60, // [60:60] is the sub-list for extension extendee
-	0,  // [0:60] is the sub-list for field type_name
+	45, // 33: admit.storage.v1.RevisionRow.policy:type_name -> admit.storage.v1.Policy
+	46, // 34: admit.storage.v1.PutRow.tenant:type_name -> admit.storage.v1.TenantPolicy
+	16, // 35: admit.storage.v1.PoolRow.lanes:type_name -> admit.storage.v1.LaneRow
+	47, // 36: admit.storage.v1.PoolRow.buckets:type_name -> admit.storage.v1.BucketRow
+	48, // 37: admit.storage.v1.PoolRow.fair:type_name -> admit.storage.v1.ChargeRow
+	47, // 38: admit.storage.v1.PoolRow.new_tenants:type_name -> admit.storage.v1.BucketRow
+	48, // 39: admit.storage.v1.PoolRow.keyed:type_name -> admit.storage.v1.ChargeRow
+	22, // 40: admit.storage.v1.PoolRow.calendars:type_name -> admit.storage.v1.CalendarRow
+	23, // 41: admit.storage.v1.PoolRow.tracks:type_name -> admit.storage.v1.TrackRow
+	24, // 42: admit.storage.v1.PoolRow.fronts:type_name -> admit.storage.v1.FrontRow
+	49, // 43: admit.storage.v1.PoolRow.sweep:type_name -> admit.storage.v1.SweepRow
+	24, // 44: admit.storage.v1.PoolRow.class_fronts:type_name -> admit.storage.v1.FrontRow
+	14, // 45: admit.storage.v1.PoolRow.busy_periods:type_name -> admit.storage.v1.BusyPeriodRow
+	12, // 46: admit.storage.v1.PoolRow.deletions:type_name -> admit.storage.v1.TenantDeletion
+	10, // 47: admit.storage.v1.PoolRow.min_shares:type_name -> admit.storage.v1.MinShareRow
+	9,  // 48: admit.storage.v1.PoolRow.resumes:type_name -> admit.storage.v1.KeyResume
+	11, // 49: admit.storage.v1.MinShareRow.buckets:type_name -> admit.storage.v1.TokenCreditRow
+	50, // 50: admit.storage.v1.EditionRow.policy:type_name -> admit.storage.v1.PoolPolicy
+	15, // 51: admit.storage.v1.LaneRow.lease:type_name -> admit.storage.v1.PollLeaseRow
+	47, // 52: admit.storage.v1.TenantRow.buckets:type_name -> admit.storage.v1.BucketRow
+	51, // 53: admit.storage.v1.TenantRow.periods:type_name -> admit.storage.v1.BillingPeriod
+	49, // 54: admit.storage.v1.TenantRow.sweep:type_name -> admit.storage.v1.SweepRow
+	19, // 55: admit.storage.v1.DemandRow.seats:type_name -> admit.storage.v1.SeatRow
+	15, // 56: admit.storage.v1.DemandRow.lease:type_name -> admit.storage.v1.PollLeaseRow
+	52, // 57: admit.storage.v1.QueueRow.parking:type_name -> admit.storage.v1.ParkingRow
+	53, // 58: admit.storage.v1.QueueRow.ticket:type_name -> admit.storage.v1.TicketRow
+	54, // 59: admit.storage.v1.CalendarRow.calendar:type_name -> admit.storage.v1.Calendar
+	15, // 60: admit.storage.v1.TrackRow.category_lease:type_name -> admit.storage.v1.PollLeaseRow
+	61, // [61:61] is the sub-list for method output_type
+	61, // [61:61] is the sub-list for method input_type
+	61, // [61:61] is the sub-list for extension type_name
+	61, // [61:61] is the sub-list for extension extendee
+	0,  // [0:61] is the sub-list for field type_name
 }
 
 func init() { file_admit_storage_v1_snapshot_proto_init() }
@@ -3570,7 +3671,7 @@ func file_admit_storage_v1_snapshot_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_admit_storage_v1_snapshot_proto_rawDesc), len(file_admit_storage_v1_snapshot_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   24,
+			NumMessages:   25,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

@@ -2534,13 +2534,18 @@ type TurnRow struct {
 	// The tenant's place in the line. The lowest goes next. Without a lane, it is when the ticket of
 	// the latest grant was issued.
 	Tag int64 `protobuf:"varint,6,opt,name=tag,proto3" json:"tag,omitempty"`
-	// Breaks ties between tags.
+	// Breaks ties between tags. Without a lane, when `credits` last changed, in cluster time.
 	Seq uint64 `protobuf:"varint,7,opt,name=seq,proto3" json:"seq,omitempty"`
 	// When the line is checked again, in cluster time. In a lane's row, when the lane stops
 	// withholding tokens from lower lanes.
 	At int64 `protobuf:"varint,8,opt,name=at,proto3" json:"at,omitempty"`
 	// In a lane's row, the bucket whose tokens it withholds, or empty.
-	Bucket        string `protobuf:"bytes,9,opt,name=bucket,proto3" json:"bucket,omitempty"`
+	Bucket string `protobuf:"bytes,9,opt,name=bucket,proto3" json:"bucket,omitempty"`
+	// Without a lane, the accounts of the lanes with a `min_share`, as "free=-900,". They are in
+	// percent of a nanosecond; see admission/fair_value_share.go. Level 11.
+	Credits string `protobuf:"bytes,10,opt,name=credits,proto3" json:"credits,omitempty"`
+	// Without a lane, the lanes that are owed their share, as "free,". Level 11.
+	Owed          string `protobuf:"bytes,11,opt,name=owed,proto3" json:"owed,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2634,6 +2639,20 @@ func (x *TurnRow) GetAt() int64 {
 func (x *TurnRow) GetBucket() string {
 	if x != nil {
 		return x.Bucket
+	}
+	return ""
+}
+
+func (x *TurnRow) GetCredits() string {
+	if x != nil {
+		return x.Credits
+	}
+	return ""
+}
+
+func (x *TurnRow) GetOwed() string {
+	if x != nil {
+		return x.Owed
 	}
 	return ""
 }
@@ -2909,7 +2928,7 @@ const file_admit_storage_v1_work_rows_proto_rawDesc = "" +
 	"\x05until\x18\x03 \x01(\x03R\x05until\x12\x16\n" +
 	"\x06missed\x18\x04 \x01(\bR\x06missed\x12\x16\n" +
 	"\x06issued\x18\x05 \x01(\x03R\x06issued\x12\x16\n" +
-	"\x06yields\x18\x06 \x01(\bR\x06yields\"\xbd\x01\n" +
+	"\x06yields\x18\x06 \x01(\bR\x06yields\"\xeb\x01\n" +
 	"\aTurnRow\x12\x12\n" +
 	"\x04pool\x18\x01 \x01(\tR\x04pool\x12\x10\n" +
 	"\x03key\x18\x02 \x01(\tR\x03key\x12\x14\n" +
@@ -2919,7 +2938,10 @@ const file_admit_storage_v1_work_rows_proto_rawDesc = "" +
 	"\x03tag\x18\x06 \x01(\x03R\x03tag\x12\x10\n" +
 	"\x03seq\x18\a \x01(\x04R\x03seq\x12\x0e\n" +
 	"\x02at\x18\b \x01(\x03R\x02at\x12\x16\n" +
-	"\x06bucket\x18\t \x01(\tR\x06bucketB:Z8github.com/admitd/admit/proto/admit/storage/v1;storagev1b\x06proto3"
+	"\x06bucket\x18\t \x01(\tR\x06bucket\x12\x18\n" +
+	"\acredits\x18\n" +
+	" \x01(\tR\acredits\x12\x12\n" +
+	"\x04owed\x18\v \x01(\tR\x04owedB:Z8github.com/admitd/admit/proto/admit/storage/v1;storagev1b\x06proto3"
 
 var (
 	file_admit_storage_v1_work_rows_proto_rawDescOnce sync.Once

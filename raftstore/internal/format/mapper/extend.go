@@ -111,7 +111,7 @@ func breakerOrNil(k admission.BreakerRow) *storagev1.BreakerRow {
 	if k == (admission.BreakerRow{}) {
 		return nil
 	}
-	return &storagev1.BreakerRow{Strikes: k.Strikes, Job: k.Job, Fence: k.Fence, Cause: uint32(k.Cause)}
+	return &storagev1.BreakerRow{Strikes: k.Strikes, Job: k.Job, Fence: k.Fence, Cause: uint32(k.Cause), RetryAt: int64(k.RetryAt)}
 }
 
 func sweepOrNil(s admission.SweepRow) *storagev1.SweepRow {

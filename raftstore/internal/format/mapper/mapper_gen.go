@@ -1331,6 +1331,12 @@ func PoolRowFromStorage(source *v1.PoolRow) admission.PoolRow {
 				admissionPoolRow.MinShares[q] = pStoragev1MinShareRowToAdmissionMinShareRow((*source).MinShares[q])
 			}
 		}
+		if (*source).Resumes != nil {
+			admissionPoolRow.Resumes = make([]admission.KeyResume, len((*source).Resumes))
+			for r := 0; r < len((*source).Resumes); r++ {
+				admissionPoolRow.Resumes[r] = pStoragev1KeyResumeToAdmissionKeyResume((*source).Resumes[r])
+			}
+		}
 	}
 	return admissionPoolRow
 }
@@ -1403,6 +1409,12 @@ func PoolRowToStorage(source admission.PoolRow) *v1.PoolRow {
 		storagev1PoolRow.MinShares = make([]*v1.MinShareRow, len(source.MinShares))
 		for q := 0; q < len(source.MinShares); q++ {
 			storagev1PoolRow.MinShares[q] = admissionMinShareRowToPStoragev1MinShareRow(source.MinShares[q])
+		}
+	}
+	if source.Resumes != nil {
+		storagev1PoolRow.Resumes = make([]*v1.KeyResume, len(source.Resumes))
+		for r := 0; r < len(source.Resumes); r++ {
+			storagev1PoolRow.Resumes[r] = admissionKeyResumeToPStoragev1KeyResume(source.Resumes[r])
 		}
 	}
 	return &storagev1PoolRow
@@ -2045,6 +2057,8 @@ func TurnRowFromStorage(source *v1.TurnRow) admission.TurnRow {
 		admissionTurnRow.Seq = (*source).Seq
 		admissionTurnRow.At = admission.Instant((*source).At)
 		admissionTurnRow.Bucket = (*source).Bucket
+		admissionTurnRow.Credits = admission.Amounts((*source).Credits)
+		admissionTurnRow.Owed = admission.Names((*source).Owed)
 	}
 	return admissionTurnRow
 }
@@ -2059,6 +2073,8 @@ func TurnRowToStorage(source admission.TurnRow) *v1.TurnRow {
 	storagev1TurnRow.Seq = source.Seq
 	storagev1TurnRow.At = logtimeInstantToInt64(source.At)
 	storagev1TurnRow.Bucket = source.Bucket
+	storagev1TurnRow.Credits = packedAmountsToString(source.Credits)
+	storagev1TurnRow.Owed = string(source.Owed)
 	return &storagev1TurnRow
 }
 func UnscheduleFromStorage(source *v1.Unschedule) admission.Unschedule {
@@ -2287,6 +2303,15 @@ func admissionFrontRowToPStoragev1FrontRow(source admission.FrontRow) *v1.FrontR
 	storagev1FrontRow.Weight = source.Weight
 	storagev1FrontRow.Later = source.Later
 	return &storagev1FrontRow
+}
+func admissionKeyResumeToPStoragev1KeyResume(source admission.KeyResume) *v1.KeyResume {
+	var storagev1KeyResume v1.KeyResume
+	storagev1KeyResume.Key = source.Key
+	storagev1KeyResume.Value = source.Value
+	storagev1KeyResume.AllTenants = source.AllTenants
+	storagev1KeyResume.Tenant = source.Tenant
+	storagev1KeyResume.Lock = source.Lock
+	return &storagev1KeyResume
 }
 func admissionMinShareRowToPStoragev1MinShareRow(source admission.MinShareRow) *v1.MinShareRow {
 	var storagev1MinShareRow v1.MinShareRow
@@ -2599,6 +2624,7 @@ func pStoragev1BreakerRowToAdaptiveBreaker(source *v1.BreakerRow) admission.Brea
 		adaptiveBreaker.Job = (*source).Job
 		adaptiveBreaker.Fence = (*source).Fence
 		adaptiveBreaker.Cause = admission.LimitCause(narrowUint8((*source).Cause))
+		adaptiveBreaker.RetryAt = admission.Instant((*source).RetryAt)
 	}
 	return adaptiveBreaker
 }
@@ -2881,6 +2907,17 @@ func pStoragev1FrontRowToAdmissionFrontRow(source *v1.FrontRow) admission.FrontR
 		admissionFrontRow.Later = (*source).Later
 	}
 	return admissionFrontRow
+}
+func pStoragev1KeyResumeToAdmissionKeyResume(source *v1.KeyResume) admission.KeyResume {
+	var admissionKeyResume admission.KeyResume
+	if source != nil {
+		admissionKeyResume.Key = (*source).Key
+		admissionKeyResume.Value = (*source).Value
+		admissionKeyResume.AllTenants = (*source).AllTenants
+		admissionKeyResume.Tenant = (*source).Tenant
+		admissionKeyResume.Lock = (*source).Lock
+	}
+	return admissionKeyResume
 }
 func pStoragev1LanePauseRowToLimitLanePause(source *v1.LanePauseRow) admission.LanePauseRow {
 	var limitLanePause admission.LanePauseRow
