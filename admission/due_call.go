@@ -42,7 +42,9 @@ func (tr *track) lingersUntil(now Wall) Wall {
 	if !l.batch.Shared || l.batch.Linger == 0 {
 		return 0
 	}
-	if ends := kind.shortCallAt.Add(l.batch.Linger); kind.shortCallAt != 0 && kind.shortCallAt <= now && now < ends {
+	ends := kind.shortCallAt.Add(l.batch.Linger)
+	afterShortCall := kind.shortCallAt != 0 && kind.shortCallAt <= now && now < ends
+	if afterShortCall && !kind.fullCallsGo {
 		return ends
 	}
 	due, since := int64(0), ageless
@@ -62,12 +64,15 @@ func (tr *track) lingersUntil(now Wall) Wall {
 	if since == ageless || due == 0 || due >= l.batch.Size {
 		return 0
 	}
+	if afterShortCall {
+		return max(ends, since.Add(l.batch.Linger))
+	}
 	return since.Add(l.batch.Linger)
 }
 
 // noteShortCalls makes a kind of job linger again after a call that had room for more jobs than were due. A retry, or a job
-// that a bucket or a lock has held back, looks old, so each would otherwise spend a whole call. Jobs that were left for lack of
-// the pool's tokens do not linger, or lower lanes would take those.
+// that a lock has held back, looks old, so each would otherwise spend a whole call. A backlog that a tenant's bucket holds
+// back also looks large at each token that it regains, so then even a full call waits.
 func (q *poll) noteShortCalls(now Wall) {
 	if q.tenant != nil || q.full() || q.cut || len(q.cycled) > 0 {
 		return
@@ -75,12 +80,13 @@ func (q *poll) noteShortCalls(now Wall) {
 	for _, c := range q.filling {
 		l := c.flow.lane
 		kind := l.categoryTrack(c.Category).kind
-		short := !slices.ContainsFunc(l.busy, func(tr *track) bool { return tr.kind == kind && tr.dueDepth > 0 })
-		if !l.pool.featureLevel.has(lingerAfterShortCalls) {
-			short = l.legacyRateHolds(kind)
-		}
-		if l.batch.Linger > 0 && short {
-			kind.shortCallAt = now
+		rateHolds := slices.ContainsFunc(l.busy, func(tr *track) bool {
+			return tr.kind == kind && tr.held[TenantRate].jobs+tr.held[KeyRate].jobs > 0
+		})
+		// Jobs that were left for lack of the pool's tokens must not linger, or other lanes would take those.
+		tookAll := !slices.ContainsFunc(l.busy, func(tr *track) bool { return tr.kind == kind && tr.dueDepth > 0 })
+		if l.batch.Linger > 0 && (rateHolds || (tookAll && l.pool.featureLevel.has(lingerAfterShortCalls))) {
+			kind.shortCallAt, kind.fullCallsGo = now, !rateHolds
 		}
 	}
 }

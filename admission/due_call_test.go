@@ -361,3 +361,13 @@ func TestJobsThatLackThePoolsTokensDoNotLinger(t *testing.T) {
 	s.wait(100 * time.Millisecond)
 	want(t, "the next", callsOf(s.claimCalls(9)), "a2 a3")
 }
+
+func TestAFullCallDoesNotWaitAfterAShortOne(t *testing.T) {
+	s := tell(t, mailing(BatchPolicy{Shared: true, Linger: time.Second}))
+	s.scheduleEach("a")
+	s.wait(time.Second)
+	want(t, "the short call", callsOf(s.claimCalls(9)), "a0")
+	s.restoreFromSnapshot()
+	s.scheduleEach("bbbb")
+	want(t, "the next", callsOf(s.claimCalls(9)), "b0 b1 b2")
+}

@@ -47,7 +47,7 @@ func TestAnOrderedEndpointStaysListedWhileItFails(t *testing.T) {
 	want(t, "listed at the end", len(s.pausedKeys()), 0)
 }
 
-func TestADeadKeyWithoutJobsIsForgotten(t *testing.T) {
+func TestADeadKeyWithoutFailingJobsIsForgotten(t *testing.T) {
 	s := tell(t, slowRetries())
 	s.plan(delivery("a", "first", "h", "h"))
 	for range 2 {
@@ -55,8 +55,9 @@ func TestADeadKeyWithoutJobsIsForgotten(t *testing.T) {
 		s.failAll(failing)
 	}
 	want(t, "listed at first", len(s.pausedKeys()), 1)
-	s.do(&Unschedule{Pool: "p", Tenant: "a", Key: "first"})
-	s.wait(7 * time.Hour)
+	s.wait(s.found("a", "first").due.Sub(s.w))
+	s.failAll(func(r *Release) { r.Outcome, r.NextRunIn = OutcomeSnoozed, 30*24*time.Hour })
+	s.wait(2 * time.Hour)
 	want(t, "listed", len(s.pausedKeys()), 0)
 }
 

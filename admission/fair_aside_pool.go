@@ -27,6 +27,9 @@ type setAsides struct {
 	pollLane  *lane
 	// ignored is a fair queue whose jobs' set-asides do not count, or nil.
 	ignored *class
+	// owedFloor means that an owed lane has set tokens aside above its reserve. Higher lanes do not leave that reserve, so the
+	// ledgers' totals are too high for them.
+	owedFloor bool
 	// stale means that a dispatch now would remove one of these heads from its queue; see dispatchWouldRemove.
 	stale bool
 }
@@ -46,6 +49,7 @@ func (a *setAsides) add(h *head, now Instant) {
 		if h.keeps.Has(&b) {
 			a.tokens = extended(a.tokens, b.Index())
 			a.tokens[b.Index()].Append(reserve.SetAside{Place: a.end(), Amount: b.Charge(), Floor: l.leaveFor(h.Flow, &b, b.Charge())})
+			a.owedFloor = a.owedFloor || (h.Flow.track.goesFirst() && l.leave(&b) > 0 && l.pool.featureLevel.has(shareReserves))
 		}
 	}
 	if a.pollLane != l {
@@ -141,6 +145,9 @@ func (a *setAsides) leaveUpTo(mark int64, at rank, b *limit.Bucket, n int64, noW
 		if !noWait && h.guardsReserve(at, b) {
 			own = max(own, f.lane.leave(b)+f.reserveWith(b, n, 0))
 		}
+		if a.owedFloor && h.Flow.lane.rank > f.lane.rank {
+			aside.Floor = min(aside.Floor, f.lane.leave(b))
+		}
 		first = first.With(aside)
 		if h.lease.Lacked.Has(b) {
 			backlog += mulDiv(aside.Amount, min(h.takersBefore(at, b.PerPermit()), h.lease.Jobs(b))-1, 1, b.Capacity())
@@ -165,7 +172,7 @@ func (a *setAsides) holdBack(at rank, b *limit.Bucket, n int64, noWait bool) boo
 	f := at.Flow
 	spare := max(b.Available()-n, f.lane.leaveFor(f, b, n))
 	forHeads := a.headsKeep(b)
-	everyHeadCounts := !noWait && a.ignored == nil
+	everyHeadCounts := !noWait && a.ignored == nil && !a.owedFloor
 	if everyHeadCounts && forHeads > spare {
 		return true
 	}
@@ -193,7 +200,7 @@ func (a *setAsides) readyAt(h *head, now, latest Instant) Instant {
 	for b := range h.Flow.lane.buckets(now).Buckets(limit.PoolScope, &h.usage) {
 		switch n := b.Charge(); {
 		case n == 0:
-		case a.buckets.Has(&b) && b.ReadyAt(n, a.headsKeep(&b)) >= latest:
+		case a.buckets.Has(&b) && !a.owedFloor && b.ReadyAt(n, a.headsKeep(&b)) >= latest:
 			return latest
 		case a.holdBack(h.rank, &b, n, false):
 			at = max(at, b.ReadyAt(n, a.leave(h.rank, &b, n, false)))

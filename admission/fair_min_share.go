@@ -40,8 +40,8 @@ type minShare struct {
 	// slotCredit is the credit of slot time at since. From then on it changes by slotRate each microsecond.
 	slotCredit, slotRate int64
 	since                Instant
-	// tokenCredit is the credit in each POOL bucket, by index.
-	tokenCredit []int64
+	// tokenCredit is the credit in each POOL bucket, by index, and depth how far below its reserve the lane may go there.
+	tokenCredit, depth []int64
 	// scarce are the POOL rates that any lane's queued work lacked after the last dispatch. wanted are those among them
 	// that this lane's work needs, unless that work lacks a slot too.
 	scarce, wanted limit.Mask
@@ -57,7 +57,8 @@ func (p *pool) configureShares(cfg *PoolPolicy, bucketsChanged bool) {
 			continue
 		}
 		if l.minShare == nil || l.minShare.percent != percent || bucketsChanged {
-			l.minShare = &minShare{percent: percent, tokenCredit: make([]int64, p.buckets.Len(ScopePool))}
+			n := p.buckets.Len(ScopePool)
+			l.minShare = &minShare{percent: percent, tokenCredit: make([]int64, n), depth: make([]int64, n)}
 		}
 		p.sharing = append(p.sharing, l)
 	}
@@ -91,8 +92,7 @@ type owing struct {
 	// tokens are the scarce buckets that its work needs, and overdrawn those of which it has had more than its share.
 	tokens, overdrawn limit.Mask
 	slots             bool
-	// reserves are the buckets in which it ignores its leave_tokens. Higher lanes would otherwise wait behind it until their
-	// own reserve had filled.
+	// reserves are the buckets in which it may go below its leave_tokens; see fair_share_reserve.go.
 	reserves limit.Mask
 }
 
@@ -110,6 +110,7 @@ func (l *lane) owing() (o owing, all bool) {
 			o.overdrawn = o.overdrawn.Or(limit.MaskOf(i))
 		}
 	}
+	l.oweReserves(&o)
 	some, all := o.covers(&l.track), o.covers(&l.track)
 	for _, tr := range l.tracks {
 		if tr.inUse {
@@ -118,14 +119,6 @@ func (l *lane) owing() (o owing, all bool) {
 	}
 	if !some {
 		return owing{}, false
-	}
-	if p := l.pool; p.featureLevel.has(shareReserves) {
-		for b := range p.buckets.View(m.since).All(limit.PoolScope) {
-			owedTokens := sharedByTokens(&b) && m.scarce.Has(&b) && !o.overdrawn.Has(&b)
-			if l.reserved(&b) > 0 && (owedTokens || (b.Concurrent() && o.slots)) {
-				o.reserves.Add(&b)
-			}
-		}
 	}
 	return o, all
 }
@@ -230,20 +223,6 @@ func (s *State) noteScarcity(p *pool) bool {
 	return p.orderLanes()
 }
 
-// needsReserves returns the buckets in which the head fits only because its lane is owed their reserve. They are still scarce.
-func (h *head) needsReserves(now Instant) (needs limit.Mask) {
-	l := h.Flow.lane
-	if l.minShare == nil || !l.minShare.owed.reserves.Any() {
-		return needs
-	}
-	for b := range l.buckets(now).Buckets(limit.PoolScope, &h.usage) {
-		if b.Charge() > 0 && l.minShare.owed.reserves.Has(&b) && !b.Gives(b.Charge(), l.reserved(&b)) {
-			needs.Add(&b)
-		}
-	}
-	return needs
-}
-
 // endShares ends a log entry. Takes and token leases come after the dispatch, and may be all that competes with an owed
 // lane, so the tokens that they took need noteScarcity too.
 func (s *State) endShares(p *pool) {
@@ -297,6 +276,7 @@ func (tr *track) shareTokens(b *limit.Bucket) {
 		case l == tr.lane && !(tr.goesFirst() && m.scarce.Has(b)): // no higher lane wanted the tokens
 			m.tokenCredit[i] = 0
 		}
+		l.noteDepth(tr, b)
 	}
 	tr.lane.countTokens(b, b.Charge())
 }
@@ -341,6 +321,7 @@ type MinShareRow struct {
 type TokenCreditRow struct {
 	Credit         int64
 	Scarce, Wanted bool
+	Depth          int64
 }
 
 func (p *pool) exportShares() (rows []MinShareRow) {
@@ -349,7 +330,7 @@ func (p *pool) exportShares() (rows []MinShareRow) {
 		row := MinShareRow{Lane: l.name, Queued: m.queued, SlotCredit: m.slotCredit, SlotRate: m.slotRate, Since: m.since}
 		for i, credit := range m.tokenCredit {
 			b := limit.MaskOf(i)
-			row.Buckets = append(row.Buckets, TokenCreditRow{credit, m.scarce.Overlaps(b), m.wanted.Overlaps(b)})
+			row.Buckets = append(row.Buckets, TokenCreditRow{credit, m.scarce.Overlaps(b), m.wanted.Overlaps(b), m.depth[i]})
 		}
 		rows = append(rows, row)
 	}
@@ -368,7 +349,7 @@ func (p *pool) restoreShares(rows []MinShareRow) error {
 		m := p.sharing[i].minShare
 		m.queued, m.slotCredit, m.slotRate, m.since = row.Queued, row.SlotCredit, row.SlotRate, row.Since
 		for index, b := range row.Buckets {
-			m.tokenCredit[index] = b.Credit
+			m.tokenCredit[index], m.depth[index] = b.Credit, b.Depth
 			if b.Scarce {
 				m.scarce = m.scarce.Or(limit.MaskOf(index))
 			}

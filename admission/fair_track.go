@@ -48,9 +48,10 @@ type track struct {
 	demand int64
 	// kind stands for the tracks that the same workers serve. It is the base track of a worker category, or the default track.
 	kind *track
-	// shortCallAt is when a shared call of this kind last left without jobs that a bucket held back, or 0; see
-	// noteShortCalls. aging is the track's part of lane.oldest. It is kept only where kinds linger separately.
+	// shortCallAt is when a shared call of this kind last lacked jobs, or 0. fullCallsGo means that no bucket held any back
+	// then; see noteShortCalls.
 	shortCallAt Wall
+	fullCallsGo bool
 	aging       collection.Tree[flowAge]
 	// categoryLease is the poll lease of the polls that name the category and no tenant. running counts the permits of
 	// claimed jobs.

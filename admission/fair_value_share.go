@@ -104,7 +104,7 @@ func (s *valueShares) sinceLast(now Instant) time.Duration {
 // heldOf returns the tokens that are held of a concurrent value, in all and by the lane. If with is set, those include the
 // bucket's charge, for a permit of the lane by.
 func (l *lane) heldOf(b *limit.Bucket, by *lane, with bool) (all, own int64) {
-	all, own = b.HeldBefore(turnAt(2*MaxLanes, entitled)), b.HeldBefore(turnAt(l.rank+1, entitled))-b.HeldBefore(turnAt(l.rank, entitled))
+	all, own = b.HeldBefore(turnAt(2*MaxLanes, entitled)), l.holds(b)
 	if with {
 		all += b.Charge()
 	}

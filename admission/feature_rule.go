@@ -334,7 +334,7 @@ const (
 	packRecords
 	// shareValues: a lane gets its min_share of an all_tenants value too; see fair_value_share.go.
 	shareValues
-	// shareReserves: a lane may have a min_share and leave tokens. It leaves none of a bucket while it is owed them.
+	// shareReserves: a lane may have a min_share and leave tokens. See fair_share_reserve.go.
 	shareReserves
 	// lingerAfterShortCalls: any shared call that lacks jobs makes its kind of job linger again.
 	lingerAfterShortCalls

@@ -178,14 +178,3 @@ func (d *legacyDispatch) decideAcquire(a *pendingAcquire) {
 		d.reserver = position{Flow: a.flow, Source: d.s.waiters.get(a.result.Decision.Waiter).source()}
 	}
 }
-
-// legacyRateHolds reports whether a TENANT or KEY bucket holds back jobs of the kind. Before lingerAfterShortCalls, only then
-// did a short call make it linger again.
-func (l *lane) legacyRateHolds(kind *track) bool {
-	for _, tr := range l.busy {
-		if tr.kind == kind && tr.held[TenantRate].jobs+tr.held[KeyRate].jobs > 0 {
-			return true
-		}
-	}
-	return false
-}

@@ -61,7 +61,7 @@ func (s *State) awaitRetry(ref permitRef, op *Release) {
 	if ref.job() == "" || op.Outcome == OutcomeDone || !t.pool.buckets.HasAdaptive() || !s.featureLevel.has(watchOrderedKeys) {
 		return
 	}
-	if e := s.due.job(t, ref.job()); e != nil && e.waitsAt(s.w) {
+	if e := s.due.job(t, ref.job()); e != nil && e.waitsAt(s.w) && !e.asleep() {
 		for b := range s.adaptiveBuckets(ref.permit, op) {
 			b.AwaitRetry(s.t.Add(e.due.Sub(s.w)))
 		}

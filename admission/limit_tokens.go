@@ -32,10 +32,10 @@ func (a *Acquire) usage() limit.Usage {
 	return limit.Usage{Cost: a.Cost, Category: a.Category, Costs: a.Costs, Keys: a.Keys, Slotless: a.RateOnly, RatePercent: a.RatePercent, Prepaid: a.Prepaid}
 }
 
-// leave returns the tokens that the lane must leave in a bucket for higher lanes now. Its min_share goes before them.
+// leave returns the tokens that the lane must leave in a bucket for higher lanes now. Its min_share can lower that.
 func (l *lane) leave(b *limit.Bucket) int64 {
 	if l.minShare != nil && b.Scope() == ScopePool && l.minShare.owed.reserves.Has(b) {
-		return 0
+		return l.leaveWhenOwed(b)
 	}
 	return l.reserved(b)
 }

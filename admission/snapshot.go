@@ -294,6 +294,8 @@ func (im *Image) Digest() uint64 {
 			text = strings.Replace(text, " Resumes:[]", "", 1)
 			text = strings.Replace(text, " RemovedKeys:[] RemovedMeters:[]", "", 1)
 			text = strings.Replace(text, " RequeueFrom:0}", "}", 1)
+			text = strings.ReplaceAll(text, " Depth:0}", "}")
+			text = strings.ReplaceAll(text, " FullCallsGo:false}", "}")
 			text = strings.ReplaceAll(text, " ShortCallAt:0}", "}")
 			text = strings.ReplaceAll(text, fmt.Sprintf(" CategoryLease:%+v}", PollLeaseRow{}), "}")
 			fmt.Fprintln(h, strings.Replace(text, " RolloutFrom: BusyPeriods:[] SealedAt:0}", "}", 1))

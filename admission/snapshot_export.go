@@ -28,7 +28,7 @@ func (p *pool) row() PoolRow {
 		r.Lanes = append(r.Lanes, LaneRow{
 			Name: l.name, Paused: l.paused, Yielding: l.yielding,
 			Floors: own.Floors, Tops: own.Tops, Shifts: own.Shifts, Offsets: own.Offsets, Steps: own.Steps, Clocks: l.clocks,
-			Lease: exportLease(l.lease), ShortCallAt: l.shortCallAt,
+			Lease: exportLease(l.lease), ShortCallAt: l.shortCallAt, FullCallsGo: l.fullCallsGo,
 		})
 		if p.featureLevel.has(protectWithinClass) {
 			r.ClassFronts = append(r.ClassFronts, p.exportFronts(slices.Concat(l.fronts[:]...))...)
@@ -217,7 +217,7 @@ func (p *poolImage) exportReceipts(yield func(Row) bool) bool {
 func (r *overrideRow) export() PutRow { return PutRow{Pool: r.pool.name, Tenant: r.tenant} }
 
 func (tr *track) row() TrackRow {
-	r := TrackRow{Lane: tr.lane.name, Category: tr.name, CategoryLease: exportLease(tr.categoryLease), ShortCallAt: tr.shortCallAt}
+	r := TrackRow{Lane: tr.lane.name, Category: tr.name, CategoryLease: exportLease(tr.categoryLease), ShortCallAt: tr.shortCallAt, FullCallsGo: tr.fullCallsGo}
 	for k := range tr.classes {
 		c := tr.classes[k].Row()
 		r.Floors[k], r.Tops[k], r.Shifts[k], r.Offsets[k], r.Steps[k] = c.Floor, c.Top, c.Shift, c.Offset, c.Step

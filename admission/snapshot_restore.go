@@ -177,7 +177,7 @@ func (p *pool) restore(row PoolRow, at limit.Moment) error {
 	for i, lr := range row.Lanes {
 		l := p.lanes[i]
 		l.paused, l.yielding, l.clocks, l.lease = lr.Paused, lr.Yielding, lr.Clocks, restoreLease(lr.Lease)
-		l.track.restore(TrackRow{Floors: lr.Floors, Tops: lr.Tops, Shifts: lr.Shifts, Offsets: lr.Offsets, Steps: lr.Steps, ShortCallAt: lr.ShortCallAt})
+		l.track.restore(TrackRow{Floors: lr.Floors, Tops: lr.Tops, Shifts: lr.Shifts, Offsets: lr.Offsets, Steps: lr.Steps, ShortCallAt: lr.ShortCallAt, FullCallsGo: lr.FullCallsGo})
 	}
 	for _, tr := range row.Tracks {
 		if p.lane(tr.Lane) == nil {
@@ -199,7 +199,7 @@ func (p *pool) restore(row PoolRow, at limit.Moment) error {
 }
 
 func (tr *track) restore(r TrackRow) {
-	tr.categoryLease, tr.shortCallAt = restoreLease(r.CategoryLease), r.ShortCallAt
+	tr.categoryLease, tr.shortCallAt, tr.fullCallsGo = restoreLease(r.CategoryLease), r.ShortCallAt, r.FullCallsGo
 	for k := range tr.classes {
 		tr.classes[k].Restore(fairqueue.Row{Floor: r.Floors[k], Top: r.Tops[k], Shift: r.Shifts[k], Offset: r.Offsets[k], Step: r.Steps[k]})
 	}
@@ -278,7 +278,6 @@ func (r *restorer) buildIndexes() error {
 		}
 		r.s.countReserved(p)
 		p.values.endRestore()
-		p.orderLanes()
 		if p.usage.Enabled() {
 			p.usage.EndRestore()
 		}
@@ -290,6 +289,9 @@ func (r *restorer) buildIndexes() error {
 		}
 		return true
 	})
+	for _, p := range r.s.pools.list {
+		p.orderLanes()
+	}
 	r.s.fair.dirty = nil
 	for _, f := range r.flows {
 		f.dirty = false

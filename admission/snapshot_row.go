@@ -111,6 +111,7 @@ type TrackRow struct {
 	Floors, Tops, Shifts, Offsets, Steps [2]int64
 	CategoryLease                        PollLeaseRow
 	ShortCallAt                          Wall
+	FullCallsGo                          bool
 }
 
 // FrontRow records how far the heaviest tenants have used a POOL bucket, for fairness.protect.
@@ -133,8 +134,9 @@ type LaneRow struct {
 	// queueing virtual time that the lane's tracks share.
 	Offsets, Steps, Clocks [2]int64
 	Lease                  PollLeaseRow
-	// ShortCallAt is the default track's shortCallAt.
+	// ShortCallAt and FullCallsGo are those of the default track.
 	ShortCallAt Wall
+	FullCallsGo bool
 }
 
 // The stored state of buckets.

@@ -271,6 +271,49 @@ func TestShareBesideAReserve(t *testing.T) {
 	})
 }
 
+// Credit from a middle lane's tokens buys none of the reserve that both lanes leave, and an owed lane keeps none from urgent work.
+func TestAMiddleLaneOpensNoReserve(t *testing.T) {
+	eachLimit(t, slices.DeleteFunc(slices.Clone(sharedLimits), func(s sharedLimit) bool { return !s.isRate() || s.bucket.AllTenants }), func(t *testing.T, limit sharedLimit, m mode) {
+		middle, leave := laneLoad{"middle", 0, time.Second, 20, 0}, map[string]int64{scarce: 100}
+		r := newShareRun(limit, m, urgentLoad, middle, bulkLoad)
+		r.edit(func(p *admission.PoolPolicy) {
+			p.Lanes = []admission.LanePolicy{{Name: high}, {Name: middle.name, LeaveTokens: leave}, {Name: low, MinShare: 30}}
+		})
+		r.flood(middle, bulkLoad)
+		r.runUntil(time.Minute)
+		for at := time.Duration(0); at < 5*time.Minute; at += 23 * time.Second {
+			r.after(at, func() { r.submit(laneLoad{high, 0, time.Second, 10, 0}, false) })
+		}
+		got := r.measure(limit, 5*time.Minute)
+		if longest := slices.Max(r.waits[high]); longest > tickInterval || got[low] < 0.28*(got[low]+got[middle.name]) {
+			t.Errorf("a lone urgent job waited %v, and the shares are %v", longest, got)
+		}
+	})
+}
+
+// A lane that is owed the pool's slots still leaves its reserve in a concurrent bucket of which it holds its share.
+func TestOwedSlotsOpenNoReserve(t *testing.T) {
+	eachLimit(t, []sharedLimit{{name: "200 slots", slots: 200}}, func(t *testing.T, limit sharedLimit, m mode) {
+		r := newShareRun(limit, m, urgentLoad, bulkLoad)
+		r.edit(func(p *admission.PoolPolicy) {
+			p.Categories = map[string]string{high: high, "query": high, low: low}
+			p.Buckets = []admission.BucketPolicy{{
+				Name: "db", Scope: admission.ScopePool, Capacity: 8, Concurrent: true, PerPermit: true, Categories: admission.NewNames([]string{"query", low}),
+			}}
+			p.Lanes = []admission.LanePolicy{{Name: high}, {Name: low, MinShare: 10, LeaveTokens: map[string]int64{"db": 1}}}
+		})
+		for range 100 {
+			r.submit(laneLoad{high, 0, 20 * time.Minute, 1, 0}, false)
+		}
+		r.flood(laneLoad{low, 10, 20 * time.Minute, 1, 0})
+		r.after(time.Minute, func() { r.submit(laneLoad{"query", 0, time.Second, 1, 0}, false) })
+		r.runUntil(2 * time.Minute)
+		if waits := r.waits["query"]; len(waits) != 1 || waits[0] > tickInterval || len(r.waits[low]) != 7 {
+			t.Errorf("the urgent job waited %v beside %d others, want no wait beside 7", waits, len(r.waits[low]))
+		}
+	})
+}
+
 // However long its jobs are, a lane holds no more of a concurrent value than its share, rounded up.
 func TestLongJobsDoNotFillAValue(t *testing.T) {
 	eachLimit(t, []sharedLimit{heldValue}, func(t *testing.T, limit sharedLimit, m mode) {

@@ -15,13 +15,13 @@ func poolRowToStorage(r admission.PoolRow) *storagev1.PoolRow {
 		m.Lanes = append(m.Lanes, &storagev1.LaneRow{
 			Name: l.Name, Paused: l.Paused, Yielding: l.Yielding, Floors: l.Floors[:], Tops: l.Tops[:], Shifts: l.Shifts[:],
 			Offsets: omitZeros(l.Offsets), Steps: omitZeros(l.Steps), Clocks: omitZeros(l.Clocks),
-			Lease: mapper.LeaseOrNil(l.Lease), ShortCallAt: int64(l.ShortCallAt),
+			Lease: mapper.LeaseOrNil(l.Lease), ShortCallAt: int64(l.ShortCallAt), FullCallsGo: l.FullCallsGo,
 		})
 	}
 	for _, t := range r.Tracks {
 		m.Tracks = append(m.Tracks, &storagev1.TrackRow{
 			Lane: t.Lane, Category: t.Category, Floors: t.Floors[:], Tops: t.Tops[:], Shifts: t.Shifts[:],
-			Offsets: t.Offsets[:], Steps: t.Steps[:], CategoryLease: mapper.LeaseOrNil(t.CategoryLease), ShortCallAt: int64(t.ShortCallAt),
+			Offsets: t.Offsets[:], Steps: t.Steps[:], CategoryLease: mapper.LeaseOrNil(t.CategoryLease), ShortCallAt: int64(t.ShortCallAt), FullCallsGo: t.FullCallsGo,
 		})
 	}
 	return m
@@ -30,7 +30,7 @@ func poolRowToStorage(r admission.PoolRow) *storagev1.PoolRow {
 func poolRowFromStorage(m *storagev1.PoolRow) (admission.Row, error) {
 	r := mapper.PoolRowFromStorage(m)
 	for _, l := range m.Lanes {
-		row := admission.LaneRow{Name: l.Name, Paused: l.Paused, Yielding: l.Yielding, Lease: mapper.LeaseFromStorage(l.Lease), ShortCallAt: admission.Wall(l.ShortCallAt)}
+		row := admission.LaneRow{Name: l.Name, Paused: l.Paused, Yielding: l.Yielding, Lease: mapper.LeaseFromStorage(l.Lease), ShortCallAt: admission.Wall(l.ShortCallAt), FullCallsGo: l.FullCallsGo}
 		if err := errors.Join(
 			byClass(&row.Floors, l.Floors), byClass(&row.Tops, l.Tops), byClass(&row.Shifts, l.Shifts),
 			byClassOrZeros(&row.Offsets, l.Offsets), byClassOrZeros(&row.Steps, l.Steps), byClassOrZeros(&row.Clocks, l.Clocks),
@@ -40,7 +40,7 @@ func poolRowFromStorage(m *storagev1.PoolRow) (admission.Row, error) {
 		r.Lanes = append(r.Lanes, row)
 	}
 	for _, t := range m.Tracks {
-		row := admission.TrackRow{Lane: t.Lane, Category: t.Category, CategoryLease: mapper.LeaseFromStorage(t.CategoryLease), ShortCallAt: admission.Wall(t.ShortCallAt)}
+		row := admission.TrackRow{Lane: t.Lane, Category: t.Category, CategoryLease: mapper.LeaseFromStorage(t.CategoryLease), ShortCallAt: admission.Wall(t.ShortCallAt), FullCallsGo: t.FullCallsGo}
 		if err := errors.Join(
 			byClass(&row.Floors, t.Floors), byClass(&row.Tops, t.Tops), byClass(&row.Shifts, t.Shifts),
 			byClass(&row.Offsets, t.Offsets), byClass(&row.Steps, t.Steps),

@@ -214,18 +214,18 @@ func everyRow() []admission.Row {
 			Buckets: []admission.BucketRow{bucket},
 			Lanes: []admission.LaneRow{{
 				Name: "l", Paused: true, Yielding: true, Floors: pair, Tops: pair, Shifts: pair,
-				Offsets: [2]int64{3, 4}, Steps: [2]int64{5, 6}, Clocks: [2]int64{7, 8}, Lease: lease, ShortCallAt: 9,
+				Offsets: [2]int64{3, 4}, Steps: [2]int64{5, 6}, Clocks: [2]int64{7, 8}, Lease: lease, ShortCallAt: 9, FullCallsGo: true,
 			}},
 			Tracks: []admission.TrackRow{{
 				Lane: "l", Category: "c", Floors: pair, Tops: [2]int64{3, 4}, Shifts: [2]int64{5, 6}, Offsets: [2]int64{7, 8}, Steps: [2]int64{9, 10},
-				CategoryLease: lease, ShortCallAt: 11,
+				CategoryLease: lease, ShortCallAt: 11, FullCallsGo: true,
 			}},
 			Keyed: []admission.ChargeRow{charge}, Fronts: fronts, ClassFronts: fronts,
 			RolloutFrom: "t", SealedAt: 1, RequeueFrom: 2, Edition: 3, Removed: true, RemovedKeys: []string{"ip"}, RemovedMeters: []string{"in"},
 			Resumes:   []admission.KeyResume{{Key: "k", Value: "v", AllTenants: true, Tenant: 1, Lock: "l"}},
 			Deletions: []admission.TenantDeletion{{Tenant: "t", Usage: true, Stopped: true, Table: 1, Index: 2, Position: 3}},
 			MinShares: []admission.MinShareRow{{
-				Lane: "l", Queued: true, SlotCredit: -1, SlotRate: -2, Since: 3, Buckets: []admission.TokenCreditRow{{Credit: -4, Scarce: true, Wanted: true}},
+				Lane: "l", Queued: true, SlotCredit: -1, SlotRate: -2, Since: 3, Buckets: []admission.TokenCreditRow{{Credit: -4, Scarce: true, Wanted: true, Depth: 5}},
 			}},
 			BusyPeriods: []admission.BusyPeriodRow{{Bucket: "b", Turn: 1, Since: 2, Returned: 3}},
 			Sweep:       admission.SweepRow{Running: true, Tenant: 1, Key: "k", Occurrence: 2},

@@ -1607,7 +1607,9 @@ type TokenCreditRow struct {
 	// Whether any lane's queued work lacks the bucket.
 	Scarce bool `protobuf:"varint,2,opt,name=scarce,proto3" json:"scarce,omitempty"`
 	// Whether it is scarce, and this lane's queued work needs it and lacks no slot.
-	Wanted        bool `protobuf:"varint,3,opt,name=wanted,proto3" json:"wanted,omitempty"`
+	Wanted bool `protobuf:"varint,3,opt,name=wanted,proto3" json:"wanted,omitempty"`
+	// How far below its `leave_tokens` the lane may go while it is owed. Level 11.
+	Depth         int64 `protobuf:"varint,4,opt,name=depth,proto3" json:"depth,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1661,6 +1663,13 @@ func (x *TokenCreditRow) GetWanted() bool {
 		return x.Wanted
 	}
 	return false
+}
+
+func (x *TokenCreditRow) GetDepth() int64 {
+	if x != nil {
+		return x.Depth
+	}
+	return 0
 }
 
 // TenantDeletion is the progress of a tenant's deletion; see admission/tenant_delete.go.
@@ -2053,8 +2062,10 @@ type LaneRow struct {
 	Clocks []int64 `protobuf:"varint,9,rep,packed,name=clocks,proto3" json:"clocks,omitempty"`
 	// The record of the NextDue calls for the lane's jobs that accept any tenant. Level 3.
 	Lease *PollLeaseRow `protobuf:"bytes,10,opt,name=lease,proto3" json:"lease,omitempty"`
-	// The wall time at which a shared call last left without jobs that a bucket held back. Level 9.
-	ShortCallAt   int64 `protobuf:"varint,11,opt,name=short_call_at,json=shortCallAt,proto3" json:"short_call_at,omitempty"`
+	// The wall time at which a shared call last left with room for more jobs. Level 9.
+	ShortCallAt int64 `protobuf:"varint,11,opt,name=short_call_at,json=shortCallAt,proto3" json:"short_call_at,omitempty"`
+	// Whether a full call need not linger after that one. Level 11.
+	FullCallsGo   bool `protobuf:"varint,12,opt,name=full_calls_go,json=fullCallsGo,proto3" json:"full_calls_go,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2164,6 +2175,13 @@ func (x *LaneRow) GetShortCallAt() int64 {
 		return x.ShortCallAt
 	}
 	return 0
+}
+
+func (x *LaneRow) GetFullCallsGo() bool {
+	if x != nil {
+		return x.FullCallsGo
+	}
+	return false
 }
 
 // TenantRow is a tenant of a pool.
@@ -3044,7 +3062,9 @@ type TrackRow struct {
 	// The poll lease of the calls that name the category. Level 9.
 	CategoryLease *PollLeaseRow `protobuf:"bytes,8,opt,name=category_lease,json=categoryLease,proto3" json:"category_lease,omitempty"`
 	// As in LaneRow, for a worker category. Level 9.
-	ShortCallAt   int64 `protobuf:"varint,9,opt,name=short_call_at,json=shortCallAt,proto3" json:"short_call_at,omitempty"`
+	ShortCallAt int64 `protobuf:"varint,9,opt,name=short_call_at,json=shortCallAt,proto3" json:"short_call_at,omitempty"`
+	// As in LaneRow. Level 11.
+	FullCallsGo   bool `protobuf:"varint,10,opt,name=full_calls_go,json=fullCallsGo,proto3" json:"full_calls_go,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -3140,6 +3160,13 @@ func (x *TrackRow) GetShortCallAt() int64 {
 		return x.ShortCallAt
 	}
 	return 0
+}
+
+func (x *TrackRow) GetFullCallsGo() bool {
+	if x != nil {
+		return x.FullCallsGo
+	}
+	return false
 }
 
 // FrontRow is how much the heaviest tenants have used a bucket under fairness.protect. See
@@ -3339,11 +3366,12 @@ const file_admit_storage_v1_snapshot_proto_rawDesc = "" +
 	"slotCredit\x12\x1b\n" +
 	"\tslot_rate\x18\x04 \x01(\x12R\bslotRate\x12\x14\n" +
 	"\x05since\x18\x05 \x01(\x03R\x05since\x12:\n" +
-	"\abuckets\x18\x06 \x03(\v2 .admit.storage.v1.TokenCreditRowR\abuckets\"X\n" +
+	"\abuckets\x18\x06 \x03(\v2 .admit.storage.v1.TokenCreditRowR\abuckets\"n\n" +
 	"\x0eTokenCreditRow\x12\x16\n" +
 	"\x06credit\x18\x01 \x01(\x12R\x06credit\x12\x16\n" +
 	"\x06scarce\x18\x02 \x01(\bR\x06scarce\x12\x16\n" +
-	"\x06wanted\x18\x03 \x01(\bR\x06wanted\"\xa0\x01\n" +
+	"\x06wanted\x18\x03 \x01(\bR\x06wanted\x12\x14\n" +
+	"\x05depth\x18\x04 \x01(\x03R\x05depth\"\xa0\x01\n" +
 	"\x0eTenantDeletion\x12\x16\n" +
 	"\x06tenant\x18\x01 \x01(\tR\x06tenant\x12\x14\n" +
 	"\x05usage\x18\x02 \x01(\bR\x05usage\x12\x18\n" +
@@ -3372,7 +3400,7 @@ const file_admit_storage_v1_snapshot_proto_rawDesc = "" +
 	"\x05slots\x18\x05 \x01(\x03R\x05slots\x12\x14\n" +
 	"\x05spare\x18\x06 \x01(\bR\x05spare\x12\x16\n" +
 	"\x06polled\x18\a \x01(\x03R\x06polled\x12#\n" +
-	"\rlacked_beyond\x18\b \x01(\tR\flackedBeyond\"\xb7\x02\n" +
+	"\rlacked_beyond\x18\b \x01(\tR\flackedBeyond\"\xdb\x02\n" +
 	"\aLaneRow\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x16\n" +
 	"\x06paused\x18\x02 \x01(\bR\x06paused\x12\x16\n" +
@@ -3385,7 +3413,8 @@ const file_admit_storage_v1_snapshot_proto_rawDesc = "" +
 	"\x06clocks\x18\t \x03(\x03R\x06clocks\x124\n" +
 	"\x05lease\x18\n" +
 	" \x01(\v2\x1e.admit.storage.v1.PollLeaseRowR\x05lease\x12\"\n" +
-	"\rshort_call_at\x18\v \x01(\x03R\vshortCallAt\"\x90\x03\n" +
+	"\rshort_call_at\x18\v \x01(\x03R\vshortCallAt\x12\"\n" +
+	"\rfull_calls_go\x18\f \x01(\bR\vfullCallsGo\"\x90\x03\n" +
 	"\tTenantRow\x12\x10\n" +
 	"\x03num\x18\x01 \x01(\x04R\x03num\x12\x12\n" +
 	"\x04pool\x18\x02 \x01(\tR\x04pool\x12\x0e\n" +
@@ -3469,7 +3498,7 @@ const file_admit_storage_v1_snapshot_proto_rawDesc = "" +
 	"\n" +
 	"former_end\x18\x04 \x01(\x03R\tformerEnd\x12\x16\n" +
 	"\x06bucket\x18\x05 \x01(\tR\x06bucket\x12!\n" +
-	"\foriginal_end\x18\x06 \x01(\x03R\voriginalEnd\"\x99\x02\n" +
+	"\foriginal_end\x18\x06 \x01(\x03R\voriginalEnd\"\xbd\x02\n" +
 	"\bTrackRow\x12\x12\n" +
 	"\x04lane\x18\x01 \x01(\tR\x04lane\x12\x1a\n" +
 	"\bcategory\x18\x02 \x01(\tR\bcategory\x12\x16\n" +
@@ -3479,7 +3508,9 @@ const file_admit_storage_v1_snapshot_proto_rawDesc = "" +
 	"\aoffsets\x18\x06 \x03(\x03R\aoffsets\x12\x14\n" +
 	"\x05steps\x18\a \x03(\x03R\x05steps\x12E\n" +
 	"\x0ecategory_lease\x18\b \x01(\v2\x1e.admit.storage.v1.PollLeaseRowR\rcategoryLease\x12\"\n" +
-	"\rshort_call_at\x18\t \x01(\x03R\vshortCallAt\"L\n" +
+	"\rshort_call_at\x18\t \x01(\x03R\vshortCallAt\x12\"\n" +
+	"\rfull_calls_go\x18\n" +
+	" \x01(\bR\vfullCallsGo\"L\n" +
 	"\bFrontRow\x12\x12\n" +
 	"\x04mark\x18\x01 \x01(\x03R\x04mark\x12\x16\n" +
 	"\x06weight\x18\x02 \x01(\x03R\x06weight\x12\x14\n" +

@@ -1797,6 +1797,11 @@ func (m *TokenCreditRow) MarshalToSizedBufferVT(dAtA []byte) (int, error) {
 		i -= len(m.unknownFields)
 		copy(dAtA[i:], m.unknownFields)
 	}
+	if m.Depth != 0 {
+		i = protohelpers.EncodeVarint(dAtA, i, uint64(m.Depth))
+		i--
+		dAtA[i] = 0x20
+	}
 	if m.Wanted {
 		i--
 		if m.Wanted {
@@ -2134,6 +2139,16 @@ func (m *LaneRow) MarshalToSizedBufferVT(dAtA []byte) (int, error) {
 	if m.unknownFields != nil {
 		i -= len(m.unknownFields)
 		copy(dAtA[i:], m.unknownFields)
+	}
+	if m.FullCallsGo {
+		i--
+		if m.FullCallsGo {
+			dAtA[i] = 1
+		} else {
+			dAtA[i] = 0
+		}
+		i--
+		dAtA[i] = 0x60
 	}
 	if m.ShortCallAt != 0 {
 		i = protohelpers.EncodeVarint(dAtA, i, uint64(m.ShortCallAt))
@@ -2929,6 +2944,16 @@ func (m *TrackRow) MarshalToSizedBufferVT(dAtA []byte) (int, error) {
 	if m.unknownFields != nil {
 		i -= len(m.unknownFields)
 		copy(dAtA[i:], m.unknownFields)
+	}
+	if m.FullCallsGo {
+		i--
+		if m.FullCallsGo {
+			dAtA[i] = 1
+		} else {
+			dAtA[i] = 0
+		}
+		i--
+		dAtA[i] = 0x50
 	}
 	if m.ShortCallAt != 0 {
 		i = protohelpers.EncodeVarint(dAtA, i, uint64(m.ShortCallAt))
@@ -3856,6 +3881,9 @@ func (m *TokenCreditRow) SizeVT() (n int) {
 	if m.Wanted {
 		n += 2
 	}
+	if m.Depth != 0 {
+		n += 1 + protohelpers.SizeOfVarint(uint64(m.Depth))
+	}
 	n += len(m.unknownFields)
 	return n
 }
@@ -4038,6 +4066,9 @@ func (m *LaneRow) SizeVT() (n int) {
 	}
 	if m.ShortCallAt != 0 {
 		n += 1 + protohelpers.SizeOfVarint(uint64(m.ShortCallAt))
+	}
+	if m.FullCallsGo {
+		n += 2
 	}
 	n += len(m.unknownFields)
 	return n
@@ -4400,6 +4431,9 @@ func (m *TrackRow) SizeVT() (n int) {
 	}
 	if m.ShortCallAt != 0 {
 		n += 1 + protohelpers.SizeOfVarint(uint64(m.ShortCallAt))
+	}
+	if m.FullCallsGo {
+		n += 2
 	}
 	n += len(m.unknownFields)
 	return n
@@ -8264,6 +8298,25 @@ func (m *TokenCreditRow) unmarshalVTDepth(dAtA []byte, dEpTh int) error {
 				}
 			}
 			m.Wanted = bool(v != 0)
+		case 4:
+			if wireType != 0 {
+				return fmt.Errorf("proto: wrong wireType = %d for field Depth", wireType)
+			}
+			m.Depth = 0
+			for shift := uint(0); ; shift += 7 {
+				if shift >= 64 {
+					return protohelpers.ErrIntOverflow
+				}
+				if iNdEx >= l {
+					return io.ErrUnexpectedEOF
+				}
+				b := dAtA[iNdEx]
+				iNdEx++
+				m.Depth |= int64(b&0x7F) << shift
+				if b < 0x80 {
+					break
+				}
+			}
 		default:
 			iNdEx = preIndex
 			skippy, err := protohelpers.Skip(dAtA[iNdEx:])
@@ -9652,6 +9705,26 @@ func (m *LaneRow) unmarshalVTDepth(dAtA []byte, dEpTh int) error {
 					break
 				}
 			}
+		case 12:
+			if wireType != 0 {
+				return fmt.Errorf("proto: wrong wireType = %d for field FullCallsGo", wireType)
+			}
+			var v int
+			for shift := uint(0); ; shift += 7 {
+				if shift >= 64 {
+					return protohelpers.ErrIntOverflow
+				}
+				if iNdEx >= l {
+					return io.ErrUnexpectedEOF
+				}
+				b := dAtA[iNdEx]
+				iNdEx++
+				v |= int(b&0x7F) << shift
+				if b < 0x80 {
+					break
+				}
+			}
+			m.FullCallsGo = bool(v != 0)
 		default:
 			iNdEx = preIndex
 			skippy, err := protohelpers.Skip(dAtA[iNdEx:])
@@ -12340,6 +12413,26 @@ func (m *TrackRow) unmarshalVTDepth(dAtA []byte, dEpTh int) error {
 					break
 				}
 			}
+		case 10:
+			if wireType != 0 {
+				return fmt.Errorf("proto: wrong wireType = %d for field FullCallsGo", wireType)
+			}
+			var v int
+			for shift := uint(0); ; shift += 7 {
+				if shift >= 64 {
+					return protohelpers.ErrIntOverflow
+				}
+				if iNdEx >= l {
+					return io.ErrUnexpectedEOF
+				}
+				b := dAtA[iNdEx]
+				iNdEx++
+				v |= int(b&0x7F) << shift
+				if b < 0x80 {
+					break
+				}
+			}
+			m.FullCallsGo = bool(v != 0)
 		default:
 			iNdEx = preIndex
 			skippy, err := protohelpers.Skip(dAtA[iNdEx:])

@@ -2377,6 +2377,7 @@ func admissionTokenCreditRowToPStoragev1TokenCreditRow(source admission.TokenCre
 	storagev1TokenCreditRow.Credit = source.Credit
 	storagev1TokenCreditRow.Scarce = source.Scarce
 	storagev1TokenCreditRow.Wanted = source.Wanted
+	storagev1TokenCreditRow.Depth = source.Depth
 	return &storagev1TokenCreditRow
 }
 func admissionTokenToPStoragev1Token(source admission.Token) *v1.Token {
@@ -3167,6 +3168,7 @@ func pStoragev1TokenCreditRowToAdmissionTokenCreditRow(source *v1.TokenCreditRow
 		admissionTokenCreditRow.Credit = (*source).Credit
 		admissionTokenCreditRow.Scarce = (*source).Scarce
 		admissionTokenCreditRow.Wanted = (*source).Wanted
+		admissionTokenCreditRow.Depth = (*source).Depth
 	}
 	return admissionTokenCreditRow
 }
