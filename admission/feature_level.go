@@ -174,6 +174,8 @@ var ruleLevels = [ruleCount]FeatureLevel{
 	shareReserves:         Level11,
 	lingerAfterShortCalls: Level11,
 	watchOrderedKeys:      Level11,
+	ordinaryNames:         Level11,
+	keepNamedTimes:        Level11,
 }
 
 // has reports whether a rule applies at this level.

@@ -341,6 +341,12 @@ const (
 	// watchOrderedKeys: the first job of an order can mark its key as dead, a resume of the key ends that job's retry delay,
 	// and a failing key is remembered until its jobs' retries.
 	watchOrderedKeys
+	// ordinaryNames: keys, routes and groups may contain the space and all visible ASCII, a job's key may have 512 bytes, and
+	// a tenant may be any ordinary email address.
+	ordinaryNames
+	// keepNamedTimes: a deadline_in counts from each run, a named time in the past stays the run's due time, and a recurring job
+	// that is scheduled again keeps its next run unless its timing has changed.
+	keepNamedTimes
 
 	ruleCount
 )
