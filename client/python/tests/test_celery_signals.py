@@ -307,7 +307,7 @@ def test_refusals_store_nothing(site):
         (ValueError, "dedupe needs a task ID", job, {"dedupe": True}),
         (ValueError, "countdown or eta", job.clone().set(countdown=1), {"due_in": 1}),
         (ValueError, "expires", job.clone().set(expires=1), {"deadline_in": 1}),
-        (admit.RpcError, "key", job.clone().set(task_id="two words"), {}),
+        (admit.RpcError, "key", job.clone().set(task_id="two\nlines"), {}),
     ]:
         with pytest.raises(error, match=message):
             site.queue.enqueue("acme", signature, **options)

@@ -251,7 +251,7 @@ test('an option that cannot be honoured is refused, with the alternative', { ski
   for (const [options, message] of [
     [{ priority: 1 }, /use a category/], [{ lifo: true }, /use a route/], [{ repeat: { every: 1 } }, /job scheduler/],
     [{ deduplication: { id: 'a' } }, /use jobId/], [{ parent: {} }, /flows/], [{ removeOnFail: 100 }, /dead letters/],
-    [{ jobId: '12' }, /add a prefix/], [{ jobId: 'a:b' }, /add a prefix/], [{ jobId: 'meta' }, /add a prefix/], [{ jobId: 'a b' }, /key/],
+    [{ jobId: '12' }, /add a prefix/], [{ jobId: 'a:b' }, /add a prefix/], [{ jobId: 'meta' }, /add a prefix/], [{ jobId: 'a\nb' }, /key/],
     [{ dedupe: true }, /needs a jobId/], [{ delay: 1, dueInMs: 1 }, /only one of/],
     [{ sizeLimit: 5 }, /has 11 bytes/], [{ backoff: -1 }, /backoff must be/], [{ backoff: { type: 'fixed', jitter: 2 } }, /jitter must be a number from 0 to 1/],
   ]) {
