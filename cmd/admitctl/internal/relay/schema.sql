@@ -3,7 +3,7 @@ CREATE TABLE IF NOT EXISTS {table} (
     created_at    timestamptz NOT NULL DEFAULT now(),
     pool          varchar(256) NOT NULL,
     tenant        varchar(256),
-    key           varchar(256),
+    key           varchar(512),
 
     -- An entry to schedule.
     category      varchar(256),
@@ -40,6 +40,9 @@ ALTER TABLE {table}
     ADD COLUMN IF NOT EXISTS ordered  boolean,
     ADD COLUMN IF NOT EXISTS max_hold interval,
     ADD COLUMN IF NOT EXISTS catch_up varchar(256);
+
+-- An older table has shorter keys. Widening the column does not rewrite the table.
+ALTER TABLE {table} ALTER key TYPE varchar(512);
 
 -- A batch lives for milliseconds, so compressing it is wasted work.
 ALTER TABLE {table} ALTER batch_rows SET STORAGE EXTERNAL, ALTER batch_request SET STORAGE EXTERNAL;
