@@ -14,6 +14,17 @@ import (
 // invisible formatting such as bidi overrides, and invalid UTF-8 become Go escapes.
 func Escape(s string) string { return escapeExcept(s, "") }
 
+// ShellWord quotes a name, if a shell would not pass it to a command unchanged.
+func ShellWord(name string) string {
+	special := func(r rune) bool {
+		return r <= unicode.MaxASCII && !unicode.IsLetter(r) && !unicode.IsDigit(r) && !strings.ContainsRune("._:/-@+", r)
+	}
+	if !strings.ContainsFunc(name, special) {
+		return name
+	}
+	return "'" + strings.ReplaceAll(name, "'", `'\''`) + "'"
+}
+
 // TextWriter applies Escape to what is written to w, but keeps newlines and tabs. Values that can
 // contain those also need Escape, which Table applies to its cells.
 func TextWriter(w io.Writer) io.Writer { return textWriter{w} }

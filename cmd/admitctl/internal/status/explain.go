@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"slices"
+	"strings"
 
 	"github.com/spf13/cobra"
 
@@ -121,7 +122,11 @@ func explanationText(w io.Writer, e *admitv1.Explanation, noWorker bool) {
 	heldText(w, e, noWorker)
 	stoppingText(w, e.GetPool(), e.GetStopping())
 	if group := holdingGroup(e); group != "" {
-		fmt.Fprintf(w, "paused group %s holds its entries; to resume it: admitctl group resume %s %s %[1]s\n", group, e.GetPool(), e.GetTenant())
+		args := e.GetPool() + " " + cli.ShellWord(e.GetTenant()) + " " + cli.ShellWord(group)
+		if strings.HasPrefix(e.GetTenant(), "-") || strings.HasPrefix(group, "-") { // or it would be read as a flag
+			args = "-- " + args
+		}
+		fmt.Fprintf(w, "paused group %s holds its entries; to resume it: admitctl group resume %s\n", group, args)
 	}
 	if s := e.GetShare(); s != nil {
 		shareText(w, s)

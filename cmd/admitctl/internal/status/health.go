@@ -101,10 +101,7 @@ func failedLines(pool string, l *admitv1.LaneHealth) []string {
 	}
 	cause, filter := "with no failure code", "--retrying"
 	if code := l.GetFailureCode(); code != "" {
-		cause, filter = "most often with "+code, "--failure-code "+code
-		if strings.Contains(code, "|") { // the only character of an identifier that a shell interprets
-			filter = "--failure-code '" + code + "'"
-		}
+		cause, filter = "most often with "+code, "--failure-code "+cli.ShellWord(code)
 	}
 	return []string{
 		fmt.Sprintf("failed: %d to retry in lane %s, %s", l.GetFailed(), l.GetLane(), cause),
