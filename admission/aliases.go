@@ -149,17 +149,21 @@ type (
 	Consumer = eventlog.Consumer
 )
 
-// IDPunctuation is what an identifier may contain besides letters and digits.
-const IDPunctuation = ident.Punctuation
+// IDKind is a kind of name that callers choose, with its rule at the latest feature level.
+type IDKind = ident.Kind
 
-// IDRule describes a valid identifier, for error messages.
-const IDRule = ident.Rule
+// The kinds of names.
+const (
+	TenantID = ident.Tenant
+	JobKeyID = ident.JobKey
+	// LabelID is a lock key, dedupe key, route or group.
+	LabelID = ident.Label
+	// CodeID is a failure code, or another name that may contain only what every kind allows.
+	CodeID = ident.Code
+)
 
-// ValidID reports whether s is a valid tenant, key, route or group at the latest feature level.
-func ValidID(s string) bool { return ident.Valid(s) }
-
-// IsIDRune reports whether an identifier may contain r at the latest feature level.
-func IsIDRune(r rune) bool { return ident.ValidRune(r) }
+// MaxTenantBytes is the length of the longest tenant.
+const MaxTenantBytes = ident.MaxTenant
 
 // MaxPoolBuckets is the most buckets that a pool may have.
 const MaxPoolBuckets = policy.MaxBuckets

@@ -13,6 +13,9 @@ type GatedOp interface {
 
 // Check returns an UpgradeRequired error if op needs a higher level than l.
 func (l FeatureLevel) Check(op Op) *Error {
+	if err := l.checkNames(op); err != nil {
+		return err
+	}
 	gated, ok := op.(GatedOp)
 	if !ok {
 		return nil
@@ -21,10 +24,15 @@ func (l FeatureLevel) Check(op Op) *Error {
 	if l >= required {
 		return nil
 	}
+	return l.upgradeRequired(required, feature, feature)
+}
+
+// upgradeRequired returns the error for a feature, which the message calls subject.
+func (l FeatureLevel) upgradeRequired(required FeatureLevel, feature, subject string) *Error {
 	return &Error{
 		Reason: UpgradeRequired,
 		Message: fmt.Sprintf("%s needs feature level %d, but the cluster is at level %d; finish the upgrade (see `admitctl cluster status`)",
-			feature, required, l),
+			subject, required, l),
 		Meta: []string{"feature", feature, "required_level", fmt.Sprint(required), "feature_level", fmt.Sprint(l)},
 	}
 }

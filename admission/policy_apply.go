@@ -51,7 +51,8 @@ func (s *State) tryPolicy(op ApplyPolicy) (*PolicyResult, Policy) {
 		return res, Policy{}
 	}
 	has := s.featureLevel.has
-	if bad := policy.Check(op.Policy, has(extendedIDs), has(manyBuckets), has(meteredOneShots), has(keyCapacities), has(shareReserves)); len(bad) > 0 {
+	bad := policy.Check(op.Policy, has(extendedIDs), has(manyBuckets), has(meteredOneShots), has(keyCapacities), has(shareReserves), has(ordinaryNames))
+	if len(bad) > 0 {
 		res.Err = &Error{Reason: PolicyInvalid, Field: "policy." + bad[0].Field, Message: bad[0].Message}
 		return res, Policy{}
 	}

@@ -20,7 +20,7 @@ func OverriddenBucket(name string) string {
 
 // checkOverride runs policy.CheckOverride with the rules of this feature level.
 func (l FeatureLevel) checkOverride(cfg *PoolPolicy, t *TenantPolicy, seen map[string]bool) []Violation {
-	return policy.CheckOverride(cfg, t, seen, l.has(extendedIDs), l.has(keyCapacities))
+	return policy.CheckOverride(cfg, t, seen, l.has(extendedIDs), l.has(keyCapacities), l.has(ordinaryNames))
 }
 
 // unparkResized requeues the parked waiters (see parking) whose keys have a new capacity. before has the previous

@@ -5,6 +5,7 @@ import (
 	_ "embed"
 	"slices"
 	"strconv"
+	"strings"
 	"sync"
 	"testing"
 	"time"
@@ -39,6 +40,11 @@ func TestOutboxAddsColumnsToAReleasedTable(t *testing.T) {
 	if e := got["acme/sync"]; e.GetCatchUp() != admitv1.CatchUp_CATCH_UP_LATEST {
 		t.Errorf("entry sync: %v", e)
 	}
+
+	long := "a b?" + strings.Repeat("k", 508)
+	o.exec(`INSERT INTO admit_outbox (pool, tenant, key) VALUES ('jobs', 'o''brien@example.com', '` + long + `')`)
+	o.await(0, "admit_outbox")
+	o.requireEntries("jobs", "acme/old1", "o'brien@example.com/"+long)
 }
 
 func TestOutboxOrderedRowWaitsForAShedOne(t *testing.T) {

@@ -116,7 +116,7 @@ func TestOutboxSetsInvalidRowsAside(t *testing.T) {
 	o.exec(`INSERT INTO admit_outbox (pool, tenant, key) SELECT 'jobs', 'bad tenant ' || i, 'many' FROM generate_series(1, 1100) i`)
 	want := map[string]string{"many": "INVALID_FIELD: tenant"}
 	for _, c := range []struct{ key, pool, columns, values, want string }{
-		{"bad key", "jobs", "route", "'a'", "INVALID_FIELD: key"},
+		{"bad€key", "jobs", "route", "'a'", "INVALID_FIELD: key"},
 		{"pool", "nowhere", "route", "'a'", "POOL_NOT_FOUND"},
 		{"pool-name", "", "route", "'a'", "INVALID_FIELD: pool"},
 		{"category", "jobs", "category", "'unknown'", "UNKNOWN_CATEGORY"},

@@ -1,6 +1,7 @@
 package ident
 
 import (
+	"slices"
 	"strings"
 	"testing"
 	"unicode"
@@ -22,6 +23,23 @@ func TestValid(t *testing.T) {
 	} {
 		if Valid(id) {
 			t.Errorf("%q is valid", id)
+		}
+	}
+}
+
+func TestEachKindHasItsOwnRule(t *testing.T) {
+	all, keys := []Kind{Tenant, JobKey, Label, Code}, []Kind{JobKey, Label}
+	for name, kinds := range map[string][]Kind{
+		"ana+news@example.com": all, "株式会社": all, "o'brien@example.com": all[:3], "r&d_x.com#EXT#@example.com": all[:3],
+		"a b": keys, "*": keys, "${tenant}": keys, "rss?q=caf%C3%A9&lang[]=fr": keys, "\"<\\`,;~": keys,
+		strings.Repeat("x", 128): all, strings.Repeat("x", 129): all[:2], strings.Repeat("x", 254): all[:2],
+		strings.Repeat("x", 255): {JobKey}, strings.Repeat("ü", 256): {JobKey}, strings.Repeat("x", 513): nil,
+		"": nil, "a\x00": nil, "a\t": nil, "\x1f": nil, "\x7f": nil, "\u00a0": nil, "\u202e": nil, "\xff": nil, "🙂": nil,
+	} {
+		for _, k := range all {
+			if got := k.Valid(name); got != slices.Contains(kinds, k) {
+				t.Errorf("kind %d: Valid(%q) = %v", k, name, got)
+			}
 		}
 	}
 }

@@ -48,6 +48,8 @@ const (
 type checker struct {
 	// extendedIDs allows tenant IDs that only ident.Valid accepts.
 	extendedIDs bool
+	// ordinaryNames allows those that only ident.Tenant accepts.
+	ordinaryNames bool
 	// causesOnly omits violations that only follow from another invalid field. Check leaves it off, because logged
 	// results must replay the same.
 	causesOnly bool
@@ -65,7 +67,7 @@ type checker struct {
 // Validate returns every rule that the policy breaks, each with the path of the field and what was expected there. It
 // omits violations that only follow from another invalid field.
 func (p Policy) Validate() []Violation {
-	found := (&checker{extendedIDs: true, causesOnly: true}).policy(p)
+	found := (&checker{ordinaryNames: true, causesOnly: true}).policy(p)
 	for i := range found {
 		found[i].Message = Reworded(found[i].Message)
 	}
@@ -74,15 +76,18 @@ func (p Policy) Validate() []Violation {
 
 // Check is Validate for applying a log entry. The flags say which rules of later feature levels apply. It returns the
 // original wording of messages, which must not change; see Reworded.
-func Check(p Policy, extendedIDs, manyBuckets, meteredOneShots, keyCapacities, shareReserves bool) []Violation {
-	c := checker{extendedIDs: extendedIDs, fewBuckets: !manyBuckets, plainOneShots: !meteredOneShots, uniformKeys: !keyCapacities, strictReserves: !shareReserves}
+func Check(p Policy, extendedIDs, manyBuckets, meteredOneShots, keyCapacities, shareReserves, ordinaryNames bool) []Violation {
+	c := checker{
+		extendedIDs: extendedIDs, ordinaryNames: ordinaryNames,
+		fewBuckets: !manyBuckets, plainOneShots: !meteredOneShots, uniformKeys: !keyCapacities, strictReserves: !shareReserves,
+	}
 	return c.policy(p)
 }
 
 // CheckOverride checks one tenant's settings against a pool, with the same wording as Check. Its field paths are
 // relative to the tenant. It adds the tenant's ID to seen, and reports a violation if it was there already.
-func CheckOverride(p *Pool, t *Tenant, seen map[string]bool, extendedIDs, keyCapacities bool) []Violation {
-	c := checker{extendedIDs: extendedIDs, uniformKeys: !keyCapacities}
+func CheckOverride(p *Pool, t *Tenant, seen map[string]bool, extendedIDs, keyCapacities, ordinaryNames bool) []Violation {
+	c := checker{extendedIDs: extendedIDs, ordinaryNames: ordinaryNames, uniformKeys: !keyCapacities}
 	c.tenantOverride("", p, t, seen)
 	return c.found
 }

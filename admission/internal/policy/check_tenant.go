@@ -71,6 +71,10 @@ func (c *checker) planName(field string, p *Pool, name string) {
 // tenantOverride checks one tenant's override. ids holds the IDs seen so far.
 func (c *checker) tenantOverride(at string, p *Pool, t *Tenant, ids map[string]bool) {
 	switch {
+	case c.ordinaryNames:
+		if !ident.Tenant.Valid(t.ID) {
+			c.add(at+".id", "%s", ident.Tenant.Rule())
+		}
 	case c.extendedIDs && !ident.Valid(t.ID):
 		c.add(at+".id", ident.Rule)
 	case !c.extendedIDs && !ident.ValidBasic(t.ID):

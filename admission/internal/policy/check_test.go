@@ -137,7 +137,7 @@ func TestEveryRuleOfPolicies(t *testing.T) {
 		{"tenants.overrides[0].preferred_active", func(p *Pool) { four := int64(4); p.Overrides[0].PreferredActive = &four }},
 		{"tenants.overrides[0].preferred_active", func(p *Pool) { less := int64(-1); p.Overrides[0].PreferredActive = &less }},
 		{"tenants.overrides[0].id", func(p *Pool) { p.Overrides[0].ID = "" }},
-		{"tenants.overrides[0].id", func(p *Pool) { p.Overrides[0].ID = strings.Repeat("x", 129) }},
+		{"tenants.overrides[0].id", func(p *Pool) { p.Overrides[0].ID = strings.Repeat("x", 255) }},
 		{"tenants.overrides[1].id", func(p *Pool) { p.Overrides[1].ID = "acme" }},
 		{"tenants.overrides[1].weight", func(p *Pool) { p.Overrides[1].Weight = -1 }},
 		{"tenants.overrides[0].buckets[none]", func(p *Pool) { p.Overrides[0].Buckets["none"] = BucketOverride{Capacity: 1} }},

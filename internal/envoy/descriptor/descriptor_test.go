@@ -194,7 +194,7 @@ func TestKeepTenantNames(t *testing.T) {
 	}
 	for value, kept := range map[string]bool{
 		"ann+api@example.com": true, "auth0|a=": true, "müller": true,
-		"a b": false, "": false, "\xff": false, "sha256:0": false, strings.Repeat("a", 129): false,
+		"a b": false, "o'brien": false, "": false, "\xff": false, "sha256:0": false, strings.Repeat("a", 129): false,
 	} {
 		want := part(value, false)
 		if !strings.HasPrefix(want.Tenant, "sha256:") {

@@ -9,7 +9,7 @@ import (
 )
 
 const (
-	// maxID is the maximum length of a tenant ID, in bytes.
+	// maxID is the length in bytes above which an ID is hashed.
 	maxID = 128
 	// hashed prefixes the hash that replaces a value not allowed in an ID. A value that already
 	// has this prefix is hashed too, so that no caller can forge another's ID.
@@ -21,7 +21,7 @@ const (
 func (r *Rule) tenant(d []Entry) string {
 	allowed := basicRune
 	if r.KeepTenantNames {
-		allowed = admission.IsIDRune
+		allowed = admission.CodeID.Allows // not TenantID, which would move callers from their hashes to new, full buckets
 	}
 	template := r.Tenant
 	if template == "" {
@@ -88,7 +88,7 @@ func inID(v string, several bool, allowed func(rune) bool) string {
 }
 
 // basicRune reports whether a character is left unhashed in a key, or in a tenant without KeepTenantNames.
-// This is stricter than admission.IsIDRune and must stay so: a change would move callers to new, full buckets.
+// This is stricter than admission.TenantID and must stay so: a change would move callers to new, full buckets.
 func basicRune(c rune) bool {
 	letter := ('a' <= c && c <= 'z') || ('A' <= c && c <= 'Z') || ('0' <= c && c <= '9')
 	return letter || strings.ContainsRune("._:/-", c)

@@ -86,7 +86,8 @@ type AcquireRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The pool. Required; 1 to 64 of `A-Z a-z 0-9 . _ -`. An unknown pool is NOT_FOUND.
 	Pool string `protobuf:"bytes,1,opt,name=pool,proto3" json:"pool,omitempty"`
-	// The tenant. Required; 1 to 128 bytes of `A-Z a-z 0-9 . _ : / - @ + | =` and non-ASCII letters, marks and digits.
+	// The tenant. Required; 1 to 254 bytes of `A-Z a-z 0-9 . _ : / - @ + | = ' & # % ! ~` and non-ASCII letters,
+	// marks and digits.
 	Tenant string `protobuf:"bytes,2,opt,name=tenant,proto3" json:"tenant,omitempty"`
 	// The type of work, which the policy maps to a lane. Up to 128 bytes. Empty means the tenant's default lane. An
 	// unmapped category is INVALID_ARGUMENT (UNKNOWN_CATEGORY).
@@ -99,11 +100,11 @@ type AcquireRequest struct {
 	// How long to queue if the request cannot be granted now, 0 to 60 s. Defaults to 0 (no wait). The wait ends at least
 	// 200 ms before the call's deadline.
 	MaxWait *durationpb.Duration `protobuf:"bytes,6,opt,name=max_wait,json=maxWait,proto3" json:"max_wait,omitempty"`
-	// A lock that at most lock_max_active of the tenant's permits can hold concurrently. Same format as `tenant`. Empty
-	// means no lock.
+	// A lock that at most lock_max_active of the tenant's permits can hold concurrently. Up to 128 bytes of visible
+	// ASCII, spaces and non-ASCII letters, marks and digits. Empty means no lock.
 	LockKey string `protobuf:"bytes,7,opt,name=lock_key,json=lockKey,proto3" json:"lock_key,omitempty"`
 	// Identifies a piece of work across callers. The tenant gets at most one live permit for it, and none for the pool's
-	// done_retention after a Release with DONE. Same format as `tenant`. Empty disables deduplication.
+	// done_retention after a Release with DONE. Same format as `lock_key`. Empty disables deduplication.
 	DedupeKey string `protobuf:"bytes,8,opt,name=dedupe_key,json=dedupeKey,proto3" json:"dedupe_key,omitempty"`
 	// Idempotency key. Up to 256 bytes, unique within the tenant for 10 minutes of cluster time. If empty, a retry is a
 	// new call. Reusing the ID with a different category, cost, costs, keys, ttl, max_hold, lock_key, dedupe_key,
@@ -1063,8 +1064,9 @@ type ReleaseRequest struct {
 	// that the permit charged is settled at 0, including those that charge PERMIT, unless actual_costs names its meter.
 	// This field does not affect refilling buckets or fairness, and is ignored for a token lease.
 	Unbilled bool `protobuf:"varint,10,opt,name=unbilled,proto3" json:"unbilled,omitempty"`
-	// Why the work failed, such as the type of an exception. Same format as AcquireRequest.tenant, and it must not begin
-	// with "admit.". It is kept in a claimed job's history if the release spends an attempt. INVALID_ARGUMENT with
+	// Why the work failed, such as the type of an exception. Up to 128 bytes of `A-Z a-z 0-9 . _ : / - @ + | =` and
+	// non-ASCII letters, marks and digits. It must not begin with "admit.".
+	// It is kept in a claimed job's history if the release spends an attempt. INVALID_ARGUMENT with
 	// DONE or SNOOZED.
 	FailureCode string `protobuf:"bytes,11,opt,name=failure_code,json=failureCode,proto3" json:"failure_code,omitempty"`
 	// The backend was slow or unreachable, whatever the outcome. It lowers the adaptive buckets that the permit holds, as
@@ -1903,7 +1905,8 @@ type ReportDemandRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The pool that the work is for. Required; unknown pools are NOT_FOUND.
 	Pool string `protobuf:"bytes,1,opt,name=pool,proto3" json:"pool,omitempty"`
-	// The tenant. Required; 1 to 128 bytes of `A-Z a-z 0-9 . _ : / - @ + | =` and non-ASCII letters, marks and digits.
+	// The tenant. Required; 1 to 254 bytes of `A-Z a-z 0-9 . _ : / - @ + | = ' & # % ! ~` and non-ASCII letters,
+	// marks and digits.
 	Tenant string `protobuf:"bytes,2,opt,name=tenant,proto3" json:"tenant,omitempty"`
 	// The type of work, as in AcquireRequest.
 	Category string `protobuf:"bytes,3,opt,name=category,proto3" json:"category,omitempty"`

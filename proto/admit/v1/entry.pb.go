@@ -138,21 +138,21 @@ func (CatchUp) EnumDescriptor() ([]byte, []int) {
 // payloads, credentials and settings in your own store, under the key.
 type EntrySpec struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// The tenant. Required; 1 to 128 bytes of `A-Z a-z 0-9 . _ : / - @ + | =` and
+	// The tenant. Required; 1 to 254 bytes of `A-Z a-z 0-9 . _ : / - @ + | = ' & # % ! ~` and
 	// non-ASCII letters, marks and digits.
 	Tenant string `protobuf:"bytes,1,opt,name=tenant,proto3" json:"tenant,omitempty"`
-	// Identifies the job within its pool and tenant. Required; same format as
-	// `tenant`.
+	// Identifies the job within its pool and tenant. Required; 1 to 512 bytes of
+	// visible ASCII, spaces and non-ASCII letters, marks and digits.
 	Key string `protobuf:"bytes,2,opt,name=key,proto3" json:"key,omitempty"`
 	// The type of work, which the current policy maps to a lane. Up to 128
 	// bytes. Empty means the tenant's default lane. An unmapped
 	// category is UNKNOWN_CATEGORY.
 	Category string `protobuf:"bytes,3,opt,name=category,proto3" json:"category,omitempty"`
-	// The tenant's sub-queue; a tenant's routes take turns within a lane. Same
-	// format as `key`. Empty is a route as well.
+	// The tenant's sub-queue; a tenant's routes take turns within a lane. Up to
+	// 128 bytes, with the characters of `key`. Empty is a route as well.
 	Route string `protobuf:"bytes,4,opt,name=route,proto3" json:"route,omitempty"`
 	// The run or campaign that the job belongs to. Same format as
-	// `key`; optional.
+	// `route`; optional.
 	Group string `protobuf:"bytes,5,opt,name=group,proto3" json:"group,omitempty"`
 	// When the job becomes due. Unset means now.
 	//
@@ -203,7 +203,7 @@ type EntrySpec struct {
 	Deadline isEntrySpec_Deadline `protobuf_oneof:"deadline"`
 	// A lock that each claim holds, shared with AcquireRequest.lock_key: at most
 	// lock_max_active of the tenant's permits hold it at once. Jobs that wait for
-	// it hold up no other key. Same format as `key`.
+	// it hold up no other key. Same format as `route`.
 	LockKey string `protobuf:"bytes,17,opt,name=lock_key,json=lockKey,proto3" json:"lock_key,omitempty"`
 	// Values for the pool's KEY buckets, as in AcquireRequest.
 	Keys map[string]string `protobuf:"bytes,18,rep,name=keys,proto3" json:"keys,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"`

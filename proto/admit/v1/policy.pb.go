@@ -831,7 +831,7 @@ type EnvoyRule struct {
 	// wildcard values in key order (or the order of `entries`), joined by `/`, so
 	// each distinct value gets its own bucket.
 	//
-	// A value that is not a valid tenant ID, starts with `sha256:`,
+	// A value that is not 1 to 128 bytes of letters, digits and `. _ : / - @ + | =`, starts with `sha256:`,
 	// or is one of several and contains `/`, becomes `sha256:` plus a truncated hash.
 	Tenant string `protobuf:"bytes,4,opt,name=tenant,proto3" json:"tenant,omitempty"`
 	// The category, which selects the lane. Unset means the tenant's default lane.
@@ -1738,8 +1738,8 @@ func (x *Tenants) GetDefaultPlan() string {
 // Tenant is one tenant's share and limits.
 type Tenant struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// The tenant. Required in overrides, not allowed in defaults; 1 to 128 bytes of `A-Z a-z 0-9 . _ : / - @ +
-	// | =` and non-ASCII letters, marks and digits.
+	// The tenant. Required in overrides, not allowed in defaults; 1 to 254 bytes of `A-Z a-z 0-9 . _ : / - @ +
+	// | = ' & # % ! ~` and non-ASCII letters, marks and digits.
 	Id string `protobuf:"bytes,1,opt,name=id,proto3" json:"id,omitempty"`
 	// The tenant's relative fair-share weight, 1 to 1,000,000. Defaults to 1.
 	Weight *int64 `protobuf:"varint,2,opt,name=weight,proto3,oneof" json:"weight,omitempty"`

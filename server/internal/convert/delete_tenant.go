@@ -8,7 +8,7 @@ import (
 // ReadDeleteTenant validates the request. A forgotten pool must not select them all.
 func ReadDeleteTenant(in *admitv1.DeleteTenantRequest) (*admission.DeleteTenant, error) {
 	c := NewChecker()
-	op := &admission.DeleteTenant{Tenant: c.identity("tenant", in.GetTenant()), Usage: in.GetDeleteUsage()}
+	op := &admission.DeleteTenant{Tenant: c.tenant("tenant", in.GetTenant()), Usage: in.GetDeleteUsage()}
 	switch {
 	case in.GetAllPools() && in.GetPool() != "":
 		c.Fail("pool", "cannot be combined with all_pools; omit one of them")

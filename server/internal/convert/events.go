@@ -36,7 +36,7 @@ func (c Checker) event(in *admitv1.EventSpec) admission.EventSpec {
 	e := admission.EventSpec{
 		ID:     c.text("id", in.GetId(), maxEventText),
 		Type:   c.name("type", in.GetType()),
-		Tenant: c.optional(c.identity, "tenant", in.GetTenant()),
+		Tenant: c.optional(c.tenant, "tenant", in.GetTenant()),
 		Key:    c.text("key", in.GetKey(), maxEventText),
 	}
 	if e.ID == "" {
@@ -51,7 +51,7 @@ func (c Checker) event(in *admitv1.EventSpec) admission.EventSpec {
 func ReadCommitOffset(in *admitv1.CommitOffsetRequest) (*admission.CommitOffset, error) {
 	c := NewChecker()
 	op := &admission.CommitOffset{Pool: c.name("pool", in.GetPool()), Consumer: admission.Consumer{
-		Name: c.name("consumer", in.GetConsumer()), Tenant: c.optional(c.identity, "tenant", in.GetTenant()), Offset: in.GetOffset(),
+		Name: c.name("consumer", in.GetConsumer()), Tenant: c.optional(c.tenant, "tenant", in.GetTenant()), Offset: in.GetOffset(),
 	}}
 	return op, c.Err()
 }
@@ -59,7 +59,7 @@ func ReadCommitOffset(in *admitv1.CommitOffsetRequest) (*admission.CommitOffset,
 func ReadDeleteConsumer(in *admitv1.DeleteConsumerRequest) (*admission.DeleteConsumer, error) {
 	c := NewChecker()
 	op := &admission.DeleteConsumer{
-		Pool: c.name("pool", in.GetPool()), Name: c.name("consumer", in.GetConsumer()), Tenant: c.optional(c.identity, "tenant", in.GetTenant()),
+		Pool: c.name("pool", in.GetPool()), Name: c.name("consumer", in.GetConsumer()), Tenant: c.optional(c.tenant, "tenant", in.GetTenant()),
 	}
 	return op, c.Err()
 }
@@ -95,7 +95,7 @@ func matchesType(pattern, eventType string) bool {
 }
 
 func (c Checker) eventFilter(pool, tenant string, types []string) EventFilter {
-	f := EventFilter{Pool: c.name("pool", pool), Tenant: c.optional(c.identity, "tenant", tenant), Types: types}
+	f := EventFilter{Pool: c.name("pool", pool), Tenant: c.optional(c.tenant, "tenant", tenant), Types: types}
 	if len(types) == 0 || !c.Count("types", len(types), apilimit.EventTypes) {
 		return f
 	}

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"encoding/binary"
 	"net/url"
+	"strings"
 
 	"google.golang.org/protobuf/types/known/durationpb"
 
@@ -27,7 +28,7 @@ func ReadListFinished(in *admitv1.ListFinishedRequest) (FinishedListing, error) 
 	c := NewChecker()
 	l := FinishedListing{
 		Pool:   c.name("pool", in.GetPool()),
-		Filter: admission.FinishedFilter{Tenant: c.optional(c.identity, "tenant", in.GetTenant()), Key: c.optional(c.identity, "key", in.GetKey())},
+		Filter: admission.FinishedFilter{Tenant: c.optional(c.tenant, "tenant", in.GetTenant()), Key: c.optional(c.jobKey, "key", in.GetKey())},
 		Size:   c.orDefault("page_size", in.GetPageSize(), MaxItems, defaultPage),
 	}
 	if key, ok := openPage(finishedKind, l.scope(), in.GetPageToken()); ok && len(key) == 8 {
@@ -38,11 +39,14 @@ func ReadListFinished(in *admitv1.ListFinishedRequest) (FinishedListing, error) 
 	return l, c.Err()
 }
 
+// escapeInURL escapes a name for any part of a URL. Only a query reads "+" as a space.
+func escapeInURL(name string) string { return strings.ReplaceAll(url.QueryEscape(name), "+", "%20") }
+
 // WriteFinished builds a page of up to l.Size jobs. The caller fetches one extra job, whose presence means that
 // another page follows.
 func WriteFinished(l FinishedListing, page admission.FinishedPage) *admitv1.ListFinishedResponse {
 	link := func(tenant, key string) string {
-		return admission.FillJobURL(page.JobURL, l.Pool, url.QueryEscape(tenant), url.QueryEscape(key))
+		return admission.FillJobURL(page.JobURL, l.Pool, escapeInURL(tenant), escapeInURL(key))
 	}
 	out := &admitv1.ListFinishedResponse{Recorded: page.Recorded}
 	if l.Filter.Tenant != "" && l.Filter.Key != "" {

@@ -14,7 +14,7 @@ type ProgressListing struct {
 func ReadListGroups(in *admitv1.ListGroupsRequest) (ProgressListing, error) {
 	c := NewChecker()
 	l := ProgressListing{
-		Pool: c.name("pool", in.GetPool()), Tenant: c.identity("tenant", in.GetTenant()), Group: c.optional(c.identity, "group", in.GetGroup()),
+		Pool: c.name("pool", in.GetPool()), Tenant: c.tenant("tenant", in.GetTenant()), Group: c.optional(c.label, "group", in.GetGroup()),
 		Size: c.orDefault("page_size", in.GetPageSize(), MaxItems, defaultPage),
 	}
 	if token := in.GetPageToken(); token != "" {
@@ -53,7 +53,7 @@ func ReadListPausedGroups(in *admitv1.ListPausedGroupsRequest) (GroupListing, er
 	c := NewChecker()
 	l := GroupListing{
 		Filter: admission.GroupFilter{
-			Pool: c.name("pool", in.GetPool()), Tenant: c.optional(c.identity, "tenant", in.GetTenant()), SkipEmpty: in.GetSkipEmpty(),
+			Pool: c.name("pool", in.GetPool()), Tenant: c.optional(c.tenant, "tenant", in.GetTenant()), SkipEmpty: in.GetSkipEmpty(),
 		},
 		Size: c.orDefault("page_size", in.GetPageSize(), MaxItems, defaultPage),
 	}

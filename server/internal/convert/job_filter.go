@@ -35,7 +35,7 @@ func ReadRunEntriesNow(in *admitv1.RunEntriesNowRequest) (*admission.RunNow, err
 // ReadRunNow validates a request.
 func ReadRunNow(in *admitv1.RunNowRequest) (*admission.RunNow, error) {
 	c := NewChecker()
-	op := &admission.RunNow{Pool: c.name("pool", in.GetPool()), Tenant: c.identity("tenant", in.GetTenant()), Key: c.identity("key", in.GetKey())}
+	op := &admission.RunNow{Pool: c.name("pool", in.GetPool()), Tenant: c.tenant("tenant", in.GetTenant()), Key: c.jobKey("key", in.GetKey())}
 	return op, c.Err()
 }
 
@@ -43,10 +43,10 @@ func readJobFilter(kind byte, in jobFilter) (*admission.CancelEntries, error) {
 	c := NewChecker()
 	op := &admission.CancelEntries{
 		Pool:      c.name("pool", in.GetPool()),
-		Tenant:    c.optional(c.identity, "tenant", in.GetTenant()),
+		Tenant:    c.optional(c.tenant, "tenant", in.GetTenant()),
 		Category:  c.optional(c.asciiID, "category", in.GetCategory()),
-		Group:     c.optional(c.identity, "group", in.GetGroup()),
-		KeyPrefix: c.optional(c.identity, "key_prefix", in.GetKeyPrefix()),
+		Group:     c.optional(c.label, "group", in.GetGroup()),
+		KeyPrefix: c.optional(c.jobKey, "key_prefix", in.GetKeyPrefix()),
 	}
 	if in.GetTenant()+in.GetCategory()+in.GetGroup()+in.GetKeyPrefix() == "" {
 		c.Fail("tenant", "is empty, and so are category, group and key_prefix; set at least one")

@@ -19,7 +19,7 @@ type KeyListing struct {
 func ReadListPausedKeys(in *admitv1.ListPausedKeysRequest) (KeyListing, error) {
 	c := NewChecker()
 	l := KeyListing{
-		Filter: admission.PausedKeyFilter{Pool: c.name("pool", in.GetPool()), Tenant: c.optional(c.identity, "tenant", in.GetTenant())},
+		Filter: admission.PausedKeyFilter{Pool: c.name("pool", in.GetPool()), Tenant: c.optional(c.tenant, "tenant", in.GetTenant())},
 		Size:   c.orDefault("page_size", in.GetPageSize(), MaxItems, defaultPage),
 	}
 	if token := in.GetPageToken(); token != "" {
@@ -62,7 +62,7 @@ func readResumeKey(pool string, key *admitv1.KeyTarget) (admission.Pause, error)
 	}
 	op := admission.Pause{
 		Pool: c.name("pool", pool), Kind: admission.TargetKey, Resume: true,
-		Name: c.name("key.bucket", key.GetBucket()), Tenant: c.optional(c.identity, "key.tenant", key.GetTenant()), Value: key.GetValue(),
+		Name: c.name("key.bucket", key.GetBucket()), Tenant: c.optional(c.tenant, "key.tenant", key.GetTenant()), Value: key.GetValue(),
 	}
 	return op, c.Err()
 }

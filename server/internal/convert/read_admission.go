@@ -49,7 +49,7 @@ func (c Checker) earlierGrant(in *admitv1.EarlierGrant) admission.Acquire {
 func (c Checker) acquire(in *admitv1.AcquireRequest) *admission.Acquire {
 	op := &admission.Acquire{
 		Pool:      c.name("pool", in.GetPool()),
-		Tenant:    c.identity("tenant", in.GetTenant()),
+		Tenant:    c.tenant("tenant", in.GetTenant()),
 		Category:  c.text("category", in.GetCategory(), maxLabelBytes),
 		Cost:      c.cost("cost", in.Cost, in.GetDryRun()),
 		Costs:     c.amounts("costs", in.GetCosts()),
@@ -57,8 +57,8 @@ func (c Checker) acquire(in *admitv1.AcquireRequest) *admission.Acquire {
 		TTL:       c.ttl("ttl", in.GetTtl()),
 		MaxHold:   c.maxHold("max_hold", in.GetMaxHold()),
 		MaxWait:   c.duration("max_wait", in.GetMaxWait(), 0, maxWait, 0),
-		LockKey:   c.optional(c.identity, "lock_key", in.GetLockKey()),
-		DedupeKey: c.optional(c.identity, "dedupe_key", in.GetDedupeKey()),
+		LockKey:   c.optional(c.label, "lock_key", in.GetLockKey()),
+		DedupeKey: c.optional(c.label, "dedupe_key", in.GetDedupeKey()),
 		RequestID: c.text("request_id", in.GetRequestId(), maxRequestID),
 		IssuedAt:  c.issued("issued_at", in.GetIssuedAt()),
 		RateOnly:  in.GetRateOnly(),
@@ -109,7 +109,7 @@ func ReadReportDemand(in *admitv1.ReportDemandRequest) (*admission.ReportDemand,
 	c := NewChecker()
 	op := &admission.ReportDemand{
 		Pool:     c.name("pool", in.GetPool()),
-		Tenant:   c.identity("tenant", in.GetTenant()),
+		Tenant:   c.tenant("tenant", in.GetTenant()),
 		Category: c.text("category", in.GetCategory(), maxLabelBytes),
 		Backlog:  c.Between("backlog", in.GetBacklog(), 0, MaxCost),
 		TTL:      c.duration("ttl", in.GetTtl(), minReport, maxReport, 0),
@@ -199,7 +199,7 @@ func (c Checker) release(in *admitv1.ReleaseRequest) *admission.Release {
 	if in.ActualCost != nil {
 		op.ActualCost = c.Between("actual_cost", in.GetActualCost(), 0, MaxCost)
 	}
-	op.FailureCode = c.optional(c.identity, "failure_code", in.GetFailureCode())
+	op.FailureCode = c.optional(c.code, "failure_code", in.GetFailureCode())
 	switch {
 	case op.FailureCode != "" && (op.Outcome == admission.OutcomeDone || op.Outcome == admission.OutcomeSnoozed):
 		c.Fail("failure_code", "requires an outcome other than DONE or SNOOZED; omit it or set the outcome to FAILED")
@@ -248,7 +248,7 @@ func (c Checker) nextRun(in *admitv1.ReleaseRequest, op *admission.Release) {
 // throttledBucket returns the bucket that a release names. A malformed name becomes one that no bucket has, so that it is
 // ignored like any other wrong name. Refusing it would leave the permit to expire.
 func throttledBucket(name string) string {
-	malformed := func(r rune) bool { return !isAlphanumeric(r) && !contains(namePunctuation, r) }
+	malformed := func(r rune) bool { return !isNameRune(r) }
 	if len(name) > maxName || strings.ContainsFunc(name, malformed) {
 		return "?"
 	}
@@ -299,7 +299,7 @@ func ReadNextDue(in *admitv1.NextDueRequest) (raftstore.Request, time.Duration, 
 		WorkerID:  c.text("worker_id", in.GetWorkerId(), maxLabelBytes),
 		RequestID: c.text("request_id", in.GetRequestId(), maxRequestID),
 		Lanes:     c.lanes("lanes", in.GetLanes()),
-		Tenant:    c.optional(c.identity, "tenant", in.GetTenant()),
+		Tenant:    c.optional(c.tenant, "tenant", in.GetTenant()),
 	}
 	op.LaneLimits = c.laneLimits("lane_limits", in.GetLaneLimits())
 	op.Categories = c.categories("categories", in.GetCategories())
@@ -329,7 +329,7 @@ func (c Checker) categories(field string, categories []string) []string {
 		return nil
 	}
 	for i, category := range categories {
-		c.identity(field+"["+strconv.Itoa(i)+"]", category)
+		c.code(field+"["+strconv.Itoa(i)+"]", category)
 	}
 	return slices.Compact(slices.Sorted(slices.Values(categories)))
 }

@@ -44,4 +44,4 @@ func (c Checker) address(field, v string) string {
 }
 
 // notInHost reports whether r is invalid in both host names and IP addresses.
-func notInHost(r rune) bool { return !isAlphanumeric(r) && !contains("._-:%", r) }
+func notInHost(r rune) bool { return !isNameRune(r) && r != ':' && r != '%' }

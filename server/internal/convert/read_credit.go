@@ -36,7 +36,7 @@ func ReadCreditBucket(in *admitv1.CreditBucketRequest) (*admission.CreditBucket,
 // depends on the policy.
 func ReadBillingPeriod(in *admitv1.SetBillingPeriodRequest) (*admission.SetBillingPeriod, error) {
 	c := NewChecker()
-	op := &admission.SetBillingPeriod{Pool: c.name("pool", in.GetPool()), Tenant: c.identity("tenant", in.GetTenant())}
+	op := &admission.SetBillingPeriod{Pool: c.name("pool", in.GetPool()), Tenant: c.tenant("tenant", in.GetTenant())}
 	op.Period = admission.BillingPeriod{Bucket: c.name("bucket", in.GetBucket()), TopUp: c.Between("top_up", in.GetTopUp(), 0, MaxCost)}
 	op.Period.Refunded = c.Between("refunded", in.GetRefunded(), 0, MaxCost)
 	if in.GetStart() == nil {
@@ -53,6 +53,6 @@ func (c Checker) bucketTarget(in bucketTarget) *admission.CreditBucket {
 	}
 	return &admission.CreditBucket{
 		Pool: c.name("pool", in.GetPool()), Bucket: c.name("bucket", in.GetBucket()),
-		Tenant: c.optional(c.identity, "tenant", in.GetTenant()), Key: in.GetKey(),
+		Tenant: c.optional(c.tenant, "tenant", in.GetTenant()), Key: in.GetKey(),
 	}
 }

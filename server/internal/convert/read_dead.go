@@ -7,7 +7,7 @@ import (
 
 func ReadGetEntry(in *admitv1.GetEntryRequest) (pool, tenant, key string, err error) {
 	c := NewChecker()
-	pool, tenant, key = c.name("pool", in.GetPool()), c.identity("tenant", in.GetTenant()), c.identity("key", in.GetKey())
+	pool, tenant, key = c.name("pool", in.GetPool()), c.tenant("tenant", in.GetTenant()), c.jobKey("key", in.GetKey())
 	return pool, tenant, key, c.Err()
 }
 
@@ -55,11 +55,11 @@ func ReadPurgeDead(in *admitv1.PurgeDeadRequest) (*admission.PurgeDead, error) {
 
 func (c Checker) deadFilter(in *admitv1.DeadFilter) admission.DeadFilter {
 	f := admission.DeadFilter{
-		Tenant:    c.optional(c.identity, "filter.tenant", in.GetTenant()),
+		Tenant:    c.optional(c.tenant, "filter.tenant", in.GetTenant()),
 		Lane:      c.optional(c.name, "filter.lane", in.GetLane()),
-		KeyPrefix: c.optional(c.identity, "filter.key_prefix", in.GetKeyPrefix()),
+		KeyPrefix: c.optional(c.jobKey, "filter.key_prefix", in.GetKeyPrefix()),
 
-		FailureCode: c.optional(c.identity, "filter.failure_code", in.GetFailureCode()),
+		FailureCode: c.optional(c.code, "filter.failure_code", in.GetFailureCode()),
 		ExactKey:    c.exactKey("filter.exact_key", in),
 	}
 	switch in.GetOutcome() {

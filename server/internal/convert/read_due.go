@@ -23,16 +23,16 @@ func ReadSchedule(in *admitv1.ScheduleRequest) (*admission.Schedule, error) {
 
 func (c Checker) entry(in *admitv1.EntrySpec) admission.JobSpec {
 	e := admission.JobSpec{
-		Tenant:   c.identity("tenant", in.GetTenant()),
-		Key:      c.identity("key", in.GetKey()),
+		Tenant:   c.tenant("tenant", in.GetTenant()),
+		Key:      c.jobKey("key", in.GetKey()),
 		Category: c.text("category", in.GetCategory(), maxLabelBytes),
-		Route:    c.optional(c.identity, "route", in.GetRoute()),
-		Group:    c.optional(c.identity, "group", in.GetGroup()),
+		Route:    c.optional(c.label, "route", in.GetRoute()),
+		Group:    c.optional(c.label, "group", in.GetGroup()),
 		Dedupe:   in.GetDedupe(),
 		Rerun:    in.GetRerun() && in.GetRecurrence() == nil,
 		NoRerun:  in.Rerun != nil && !in.GetRerun() && !in.GetDedupe() && in.GetRecurrence() == nil,
 		Costs:    c.amounts("costs", in.GetCosts()),
-		LockKey:  c.optional(c.identity, "lock_key", in.GetLockKey()),
+		LockKey:  c.optional(c.label, "lock_key", in.GetLockKey()),
 		Keys:     c.keys("keys", in.GetKeys()),
 		MaxHold:  c.maxHold("max_hold", in.GetMaxHold()),
 		Ordered:  in.GetOrdered(),
@@ -81,8 +81,8 @@ func ReadUnschedule(in *admitv1.UnscheduleRequest) (admission.Unschedule, error)
 	c := NewChecker()
 	op := admission.Unschedule{
 		Pool:   c.name("pool", in.GetPool()),
-		Tenant: c.identity("tenant", in.GetTenant()),
-		Key:    c.identity("key", in.GetKey()),
+		Tenant: c.tenant("tenant", in.GetTenant()),
+		Key:    c.jobKey("key", in.GetKey()),
 	}
 	return op, c.Err()
 }
@@ -99,15 +99,15 @@ func ReadListEntries(in *admitv1.ListEntriesRequest) (Listing, error) {
 	l := Listing{
 		Filter: admission.ListFilter{
 			Pool:   c.name("pool", in.GetPool()),
-			Tenant: c.optional(c.identity, "tenant", in.GetTenant()),
+			Tenant: c.optional(c.tenant, "tenant", in.GetTenant()),
 			Lane:   c.optional(c.name, "lane", in.GetLane()),
-			Group:  c.optional(c.identity, "group", in.GetGroup()),
+			Group:  c.optional(c.label, "group", in.GetGroup()),
 
-			KeyPrefix:   c.optional(c.identity, "key_prefix", in.GetKeyPrefix()),
+			KeyPrefix:   c.optional(c.jobKey, "key_prefix", in.GetKeyPrefix()),
 			ExactKey:    c.exactKey("exact_key", in),
 			OnlyQueued:  in.GetState() == admitv1.EntryState_ENTRY_STATE_QUEUED,
 			Retrying:    in.GetRetrying(),
-			FailureCode: c.optional(c.identity, "failure_code", in.GetFailureCode()),
+			FailureCode: c.optional(c.code, "failure_code", in.GetFailureCode()),
 			OnlyClaimed: in.GetState() == admitv1.EntryState_ENTRY_STATE_CLAIMED,
 		},
 		Size: c.orDefault("page_size", in.GetPageSize(), MaxItems, defaultPage),

@@ -25,7 +25,7 @@ func TestJobControlIsValidated(t *testing.T) {
 		fields  string
 	}{
 		{schedule(&admitv1.EntrySpec{LockKey: "l", Ordered: true, Keys: map[string]string{"user": "u"}}), ""},
-		{schedule(&admitv1.EntrySpec{LockKey: "a b", Ordered: true}), "entries[0].lock_key"},
+		{schedule(&admitv1.EntrySpec{LockKey: "a\tb", Ordered: true}), "entries[0].lock_key"},
 		{schedule(&admitv1.EntrySpec{Ordered: true}), "entries[0].ordered"},
 		{schedule(&admitv1.EntrySpec{LockKey: "l", Ordered: true, Recurrence: every}), "entries[0].ordered"},
 		{schedule(&admitv1.EntrySpec{MaxHold: durationpb.New(time.Millisecond)}), "entries[0].max_hold"},

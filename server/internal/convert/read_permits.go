@@ -19,7 +19,7 @@ func ReadListPermits(in *admitv1.ListPermitsRequest) (permitListing, error) {
 	l := permitListing{
 		Filter: admission.PermitFilter{
 			Pool:   c.name("pool", in.GetPool()),
-			Tenant: c.optional(c.identity, "tenant", in.GetTenant()),
+			Tenant: c.optional(c.tenant, "tenant", in.GetTenant()),
 		},
 		Size: c.orDefault("page_size", in.GetPageSize(), MaxItems, defaultPage),
 	}

@@ -50,7 +50,7 @@ func ReadPutTenants(in *admitv1.PutTenantsRequest) (*admission.PutTenants, error
 	for i, row := range in.GetRows() {
 		put := &op.Rows[i]
 		put.Remove = row.GetRemove()
-		put.Tenant.ID = c.In("rows", i).identity("tenant.id", row.GetTenant().GetId())
+		put.Tenant.ID = c.In("rows", i).tenant("tenant.id", row.GetTenant().GetId())
 		if !put.Remove {
 			put.Tenant = policy.TenantFromProto(row.GetTenant())
 		}
@@ -106,14 +106,14 @@ func readTarget(in target, kind admission.TargetKind) (admission.Pause, error) {
 	op := admission.Pause{Pool: c.name("pool", in.GetPool()), Kind: kind}
 	switch kind {
 	case admission.TargetTenant:
-		op.Name = c.identity("tenant", in.GetTenant())
+		op.Name = c.tenant("tenant", in.GetTenant())
 	case admission.TargetLane:
 		op.Name = c.name("lane", in.GetLane())
 	case admission.TargetBucket:
 		op.Name = c.name("bucket", in.GetBucket())
 	case admission.TargetGroup:
-		op.Tenant = c.identity("group.tenant", in.GetGroup().GetTenant())
-		op.Name = c.identity("group.group", in.GetGroup().GetGroup())
+		op.Tenant = c.tenant("group.tenant", in.GetGroup().GetTenant())
+		op.Name = c.label("group.group", in.GetGroup().GetGroup())
 	default:
 		c.Fail("target", "is required: a tenant, a lane, a bucket or a group")
 	}
@@ -122,7 +122,7 @@ func readTarget(in target, kind admission.TargetKind) (admission.Pause, error) {
 
 func ReadGetTenant(in *admitv1.GetTenantRequest) (pool, tenant string, err error) {
 	c := NewChecker()
-	return c.name("pool", in.GetPool()), c.identity("tenant", in.GetTenant()), c.Err()
+	return c.name("pool", in.GetPool()), c.tenant("tenant", in.GetTenant()), c.Err()
 }
 
 // TenantListing is a validated request for a page of tenants.
@@ -166,7 +166,7 @@ func ReadQueueHealth(in *admitv1.QueueHealthRequest) (pool string, err error) {
 // which depend on the policy.
 func ReadUpdateTenant(in *admitv1.UpdateTenantRequest) (*admission.UpdateTenant, error) {
 	c := NewChecker()
-	pool, id := c.name("pool", in.GetPool()), c.identity("tenant.id", in.GetTenant().GetId())
+	pool, id := c.name("pool", in.GetPool()), c.tenant("tenant.id", in.GetTenant().GetId())
 	if n := proto.Size(in); n > maxOverrideBytes {
 		c.Fail("tenant", "has %d bytes, at most %d are allowed", n, maxOverrideBytes)
 	}

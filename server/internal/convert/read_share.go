@@ -37,7 +37,7 @@ func ReadGetRules(in *admitv1alpha1.GetRulesRequest) (domain string, err error) 
 func (c Checker) leaseShare(prefix string, in *admitv1alpha1.LeaseShareRequest) *admission.LeaseShare {
 	op := &admission.LeaseShare{
 		Pool:     c.name(prefix+"pool", in.GetPool()),
-		Tenant:   c.identity(prefix+"tenant", in.GetTenant()),
+		Tenant:   c.tenant(prefix+"tenant", in.GetTenant()),
 		Category: c.text(prefix+"category", in.GetCategory(), maxLabelBytes),
 		Tokens:   c.Between(prefix+"tokens", in.GetTokens(), 1, MaxCost),
 		Node:     c.node(prefix+"node", in.GetNode()),

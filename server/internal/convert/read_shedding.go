@@ -29,7 +29,7 @@ func ReadGetShedding(in *admitv1.GetSheddingRequest) (sheddingRead, error) {
 	return sheddingRead{
 		Pool: c.name("pool", in.GetPool()),
 		Filter: admission.HeldFilter{
-			Tenant: c.optional(c.identity, "tenant", in.GetTenant()),
+			Tenant: c.optional(c.tenant, "tenant", in.GetTenant()),
 			Lane:   c.optional(c.name, "lane", in.GetLane()),
 			Reason: c.reason("reason", in.GetReason()),
 		},
@@ -42,7 +42,7 @@ func ReadTopShed(in *admitv1.TopShedRequest) (q sheddingRead, n int, err error) 
 	q = sheddingRead{
 		Pool: c.name("pool", in.GetPool()),
 		Filter: admission.HeldFilter{
-			Tenant: c.optional(c.identity, "tenant", in.GetTenant()),
+			Tenant: c.optional(c.tenant, "tenant", in.GetTenant()),
 			Lane:   c.optional(c.name, "lane", in.GetLane()),
 			Reason: c.reason("reason", in.GetReason()),
 		},
@@ -53,7 +53,7 @@ func ReadTopShed(in *admitv1.TopShedRequest) (q sheddingRead, n int, err error) 
 func ReadWatchShedding(in *admitv1.WatchSheddingRequest) (q admission.SheddingQuery, interval time.Duration, err error) {
 	c := NewChecker()
 	q = admission.SheddingQuery{Pool: c.name("pool", in.GetPool()), HeldRows: DefaultHeld, Unclaimed: true}
-	q.Tenant = c.optional(c.identity, "tenant", in.GetTenant())
+	q.Tenant = c.optional(c.tenant, "tenant", in.GetTenant())
 	if in.HeldRows != nil {
 		q.HeldRows = int(c.Between("held_rows", int64(in.GetHeldRows()), 0, MaxItems))
 	}
@@ -88,17 +88,17 @@ func ReadExplain(in *admitv1.ExplainRequest) (*admission.ExplainQuery, error) {
 	}
 	q := &admission.ExplainQuery{Request: admission.Acquire{
 		Pool:      c.name("pool", in.GetPool()),
-		Tenant:    c.identity("tenant", in.GetTenant()),
+		Tenant:    c.tenant("tenant", in.GetTenant()),
 		Category:  c.text("category", in.GetCategory(), maxLabelBytes),
 		Cost:      c.cost("cost", in.Cost, true),
 		Costs:     c.amounts("costs", in.GetCosts()),
 		Keys:      c.keys("keys", in.GetKeys()),
-		LockKey:   c.optional(c.identity, "lock_key", in.GetLockKey()),
-		DedupeKey: c.optional(c.identity, "dedupe_key", in.GetDedupeKey()),
+		LockKey:   c.optional(c.label, "lock_key", in.GetLockKey()),
+		DedupeKey: c.optional(c.label, "dedupe_key", in.GetDedupeKey()),
 		RateOnly:  in.GetRateOnly(),
 		RequestID: c.text("request_id", in.GetRequestId(), maxRequestID),
 	}}
-	q.Key, q.Lane = c.optional(c.identity, "key", in.GetKey()), c.optional(c.name, "lane", in.GetLane())
+	q.Key, q.Lane = c.optional(c.jobKey, "key", in.GetKey()), c.optional(c.name, "lane", in.GetLane())
 	return q, c.Err()
 }
 

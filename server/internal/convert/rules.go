@@ -2,6 +2,7 @@ package convert
 
 import (
 	"math"
+	"strings"
 	"time"
 	"unicode"
 
@@ -39,18 +40,23 @@ const namePunctuation = "._-"
 
 // name validates a name, such as that of a pool, lane or bucket.
 func (c Checker) name(field, v string) string {
-	return c.chars(field, v, maxName, isAlphanumeric, namePunctuation)
+	return c.chars(field, v, maxName, isNameRune, namePunctuation)
 }
 
-// identity validates a tenant ID, or another caller-chosen ID such as a job's key.
-func (c Checker) identity(field, v string) string {
-	return c.chars(field, v, maxIdentity, admission.IsIDRune, admission.IDPunctuation)
+func (c Checker) tenant(field, v string) string { return c.id(field, v, admission.TenantID) }
+func (c Checker) jobKey(field, v string) string { return c.id(field, v, admission.JobKeyID) }
+func (c Checker) label(field, v string) string  { return c.id(field, v, admission.LabelID) }
+func (c Checker) code(field, v string) string   { return c.id(field, v, admission.CodeID) }
+
+// id validates a name by the latest feature level. The store refuses one that the cluster's level lacks.
+func (c Checker) id(field, v string, kind admission.IDKind) string {
+	return c.chars(field, v, kind.MaxBytes(), kind.Allows, kind.Symbols())
 }
 
 // asciiID validates an ASCII identifier, such as a node ID or the name of a
 // setting.
 func (c Checker) asciiID(field, v string) string {
-	return c.chars(field, v, maxIdentity, isAlphanumeric, "._:/-")
+	return c.chars(field, v, maxIdentity, func(r rune) bool { return isNameRune(r) || r == ':' || r == '/' }, "._:/-")
 }
 
 // optional applies rule to v, unless v is empty.
@@ -71,9 +77,9 @@ func (c Checker) chars(field, v string, limit int, allowed func(rune) bool, punc
 		return ""
 	}
 	for _, r := range v {
-		if !isAlphanumeric(r) && !allowed(r) && !contains(punctuation, r) {
+		if !allowed(r) {
 			letters := "letters"
-			if admission.IsIDRune(r) && r > unicode.MaxASCII {
+			if admission.CodeID.Allows(r) && r > unicode.MaxASCII {
 				letters = "ASCII letters"
 			}
 			// The character is escaped because it may be invisible.
@@ -84,17 +90,8 @@ func (c Checker) chars(field, v string, limit int, allowed func(rune) bool, punc
 	return v
 }
 
-func isAlphanumeric(r rune) bool {
-	return (r >= 'a' && r <= 'z') || (r >= 'A' && r <= 'Z') || (r >= '0' && r <= '9')
-}
-
-func contains(set string, r rune) bool {
-	for _, s := range set {
-		if s == r {
-			return true
-		}
-	}
-	return false
+func isNameRune(r rune) bool {
+	return (r >= 'a' && r <= 'z') || (r >= 'A' && r <= 'Z') || (r >= '0' && r <= '9') || strings.ContainsRune(namePunctuation, r)
 }
 
 // text validates free text of at most limit bytes. Decoding has already checked

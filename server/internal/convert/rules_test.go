@@ -123,7 +123,7 @@ func TestWhatIsRefused(t *testing.T) {
 		{"long pool", acquire(func(r *admitv1.AcquireRequest) { r.Pool = strings.Repeat("p", 65) }), "pool"},
 		{"pool with a slash", acquire(func(r *admitv1.AcquireRequest) { r.Pool = "a/b" }), "pool"},
 		{"empty tenant", acquire(func(r *admitv1.AcquireRequest) { r.Tenant = "" }), "tenant"},
-		{"long tenant", acquire(func(r *admitv1.AcquireRequest) { r.Tenant = long }), "tenant"},
+		{"long tenant", acquire(func(r *admitv1.AcquireRequest) { r.Tenant = strings.Repeat("x", 255) }), "tenant"},
 		{"tenant with a space", acquire(func(r *admitv1.AcquireRequest) { r.Tenant = "a b" }), "tenant"},
 		{"tenant with a bidi override", acquire(func(r *admitv1.AcquireRequest) { r.Tenant = "a\u202e" }), "tenant"},
 		{"tenant that is not UTF-8", acquire(func(r *admitv1.AcquireRequest) { r.Tenant = "a\xff" }), "tenant"},
@@ -139,7 +139,7 @@ func TestWhatIsRefused(t *testing.T) {
 		{"total_wait without a request ID", acquire(func(r *admitv1.AcquireRequest) { r.RequestId, r.TotalWait = "", durationpb.New(time.Hour) }), "total_wait"},
 		{"negative max_wait to acquire", acquire(func(r *admitv1.AcquireRequest) { r.MaxWait = durationpb.New(-1) }), "max_wait"},
 		{"long lock_key", acquire(func(r *admitv1.AcquireRequest) { r.LockKey = long }), "lock_key"},
-		{"dedupe_key with a space", acquire(func(r *admitv1.AcquireRequest) { r.DedupeKey = "a b" }), "dedupe_key"},
+		{"dedupe_key with a tab", acquire(func(r *admitv1.AcquireRequest) { r.DedupeKey = "a\tb" }), "dedupe_key"},
 		{"issued before 1970", acquire(func(r *admitv1.AcquireRequest) { r.IssuedAt = &timestamppb.Timestamp{Seconds: -1} }), "issued_at"},
 		{"settle without rate_only", acquire(func(r *admitv1.AcquireRequest) { r.Settle = true }), "settle"},
 		{"a lock that nothing holds", acquire(func(r *admitv1.AcquireRequest) { r.RateOnly, r.LockKey = true, "k" }), "lock_key"},
@@ -208,7 +208,8 @@ func TestWhatIsRefused(t *testing.T) {
 
 		{"no entries", &admitv1.ScheduleRequest{Pool: "p"}, "entries"},
 		{"1,001 entries", &admitv1.ScheduleRequest{Pool: "p", Entries: make([]*admitv1.EntrySpec, 1001)}, "entries"},
-		{"key with a space", schedule(func(e *admitv1.EntrySpec) { e.Key = "a b" }), "entries[1].key"},
+		{"key with a tab", schedule(func(e *admitv1.EntrySpec) { e.Key = "a\tb" }), "entries[1].key"},
+		{"long key", schedule(func(e *admitv1.EntrySpec) { e.Key = strings.Repeat("x", 513) }), "entries[1].key"},
 		{"no key", schedule(func(e *admitv1.EntrySpec) { e.Key = "" }), "entries[1].key"},
 		{"long route and group", schedule(func(e *admitv1.EntrySpec) { e.Route, e.Group = long, long }), "entries[1].route entries[1].group"},
 		{"due in the past by delay", schedule(func(e *admitv1.EntrySpec) {
@@ -235,7 +236,7 @@ func TestWhatIsRefused(t *testing.T) {
 		{"redrive more than 1000 at an odd rate", &admitv1.RedriveRequest{Pool: "p", Limit: 1001, PerSecond: -1}, "limit per_second"},
 		{"redrive too fast", &admitv1.RedriveRequest{Pool: "p", PerSecond: 1_000_001}, "per_second"},
 		{"redrive by what nobody has", &admitv1.RedriveRequest{Pool: "p", Filter: &admitv1.DeadFilter{
-			Tenant: "a b", Lane: "a b", KeyPrefix: "a b", Outcome: admitv1.Outcome_OUTCOME_DONE,
+			Tenant: "a b", Lane: "a b", KeyPrefix: "a\tb", Outcome: admitv1.Outcome_OUTCOME_DONE,
 		}}, "filter.tenant filter.lane filter.key_prefix filter.outcome"},
 		{"garbage to go on redriving from", &admitv1.RedriveRequest{Pool: "p", PageToken: goodToken}, "page_token"},
 		{"a purge's token to go on redriving from", &admitv1.RedriveRequest{Pool: "p", PageToken: CursorToken(

@@ -27,7 +27,7 @@ const (
 func CheckUsageTarget(in *admitv1.GetUsageRequest) error {
 	c := NewChecker()
 	c.name("pool", in.GetPool())
-	c.optional(c.identity, "tenant", in.GetTenant())
+	c.optional(c.tenant, "tenant", in.GetTenant())
 	return c.Err()
 }
 
@@ -153,7 +153,7 @@ func writeUsageRow(group map[string]string, r *admission.UsageTotals) *admitv1.U
 func ReadListBudgets(in *admitv1.ListBudgetsRequest) (int, error) {
 	c := NewChecker()
 	c.name("pool", in.GetPool())
-	c.optional(c.identity, "tenant", in.GetTenant())
+	c.optional(c.tenant, "tenant", in.GetTenant())
 	return c.orDefault("limit", in.GetLimit(), MaxItems, defaultPage), c.Err()
 }
 

@@ -20,7 +20,7 @@ const budgetSuffix = ".budget"
 func CheckCorrection(in *admitv1.CorrectUsageRequest) error {
 	c := NewChecker()
 	c.name("pool", in.GetPool())
-	c.identity("tenant", in.GetTenant())
+	c.tenant("tenant", in.GetTenant())
 	c.text("category", in.GetCategory(), maxLabelBytes)
 	c.keys("keys", in.GetKeys())
 	if _, err := time.Parse(time.DateOnly, in.GetDate()); err != nil {

@@ -13,13 +13,14 @@ import (
 	"google.golang.org/protobuf/types/known/durationpb"
 	"google.golang.org/protobuf/types/known/timestamppb"
 
+	"github.com/admitd/admit/admission"
 	"github.com/admitd/admit/internal/rpc/apilimit"
 	admitv1 "github.com/admitd/admit/proto/admit/v1"
 )
 
 // The API's limits on the fields of an EntrySpec.
 const (
-	maxIDBytes   = 128
+	maxCategory  = 128
 	maxNameBytes = 64
 	maxAttempts  = 1000
 	maxCost      = 1 << 53
@@ -53,12 +54,12 @@ func checkEntry(e *admitv1.EntrySpec) error {
 		return errors.New("catch_up: requires every; set every or omit catch_up")
 	}
 	return cmp.Or(
-		checkID("tenant", e.GetTenant()),
-		checkID("key", e.GetKey()),
-		checkID("route", e.GetRoute()),
-		checkID("group", e.GetGroup()),
-		checkID("lock_key", e.GetLockKey()),
-		checkLength("category", e.GetCategory(), maxIDBytes),
+		checkID("tenant", e.GetTenant(), admission.TenantID),
+		checkID("key", e.GetKey(), admission.JobKeyID),
+		checkID("route", e.GetRoute(), admission.LabelID),
+		checkID("group", e.GetGroup(), admission.LabelID),
+		checkID("lock_key", e.GetLockKey(), admission.LabelID),
+		checkLength("category", e.GetCategory(), maxCategory),
 		checkName("cadence", e.GetCadence()),
 		checkRange("max_attempts", int64(e.GetMaxAttempts()), 0, maxAttempts),
 		checkTime("due_at", e.GetDueAt(), time.Unix(0, 0)),
@@ -102,23 +103,19 @@ func checkNamed[V any](field string, items map[string]V, checkValue func(field s
 	return nil
 }
 
-func checkID(field, v string) error {
-	return cmp.Or(checkLength(field, v, maxIDBytes), checkChars(field, v, "letters", "._:/-@+|=", func(r rune) bool {
-		return unicode.In(r, unicode.L, unicode.Nd, unicode.Mn, unicode.Mc, unicode.Nl) &&
-			!unicode.In(r, unicode.Other_Default_Ignorable_Code_Point, unicode.Variation_Selector) &&
-			!strings.ContainsRune("\U00013441\U00013442\U00016fe4", r) // invisible, but not default-ignorable
-	}))
+func checkID(field, v string, kind admission.IDKind) error {
+	return cmp.Or(checkLength(field, v, kind.MaxBytes()), checkChars(field, v, "letters", kind.Symbols(), kind.Allows))
 }
 
 func checkName(field, v string) error {
 	return cmp.Or(checkLength(field, v, maxNameBytes), checkChars(field, v, "ASCII letters", "._-", func(r rune) bool {
-		return r <= unicode.MaxASCII && (unicode.IsLetter(r) || unicode.IsDigit(r))
+		return r <= unicode.MaxASCII && (unicode.IsLetter(r) || unicode.IsDigit(r) || strings.ContainsRune("._-", r))
 	}))
 }
 
 func checkChars(field, v, letters, punctuation string, allowed func(rune) bool) error {
 	for _, r := range v {
-		if !allowed(r) && !strings.ContainsRune(punctuation, r) {
+		if !allowed(r) {
 			return fmt.Errorf("%s: %q contains %+q; use only %s, digits and %s", field, v, r, letters, punctuation)
 		}
 	}

@@ -37,6 +37,8 @@ The command receives these environment variables:
   ADMIT_FENCE                            the permit's fencing token
   ADMIT_RESULT_FILE                      a path for the job's next run
 
+A name can contain spaces and any punctuation, so quote it: "$ADMIT_KEY".
+
 To run the job again, write one line to that file and exit with 0:
 
   echo snooze 5m > "$ADMIT_RESULT_FILE"      not ready yet; spends no attempt

@@ -144,7 +144,7 @@ func FuzzRead(f *testing.F) {
 		for i := range got.Len() {
 			r := got.Request(i)
 			if r.At < last.At || r.At == last.At && r.Line <= last.Line || r.Cost < 1 || r.ActualCost < admission.Absent || max(r.Cost, r.ActualCost) > admission.MaxTokens ||
-				r.Duration < admission.Absent || r.Duration > maxDuration || !admission.ValidID(got.Sources[r.Source].Tenant) {
+				r.Duration < admission.Absent || r.Duration > maxDuration || !admission.TenantID.Valid(got.Sources[r.Source].Tenant) {
 				t.Fatalf("got %+v of %+v after %+v", r, got.Sources[r.Source], last)
 			}
 			last = r

@@ -102,8 +102,8 @@ func parseFlag(files []string, text string, fixed bool) (mapping, error) {
 		return m, nil
 	case value == "":
 		return m, errors.New("expected a value; to ignore a column, pass this to --column")
-	case m.field == "tenant" && !admission.ValidID(value):
-		return m, errors.New("expected " + admission.IDRule)
+	case m.field == "tenant" && !admission.TenantID.Valid(value):
+		return m, errors.New("expected " + admission.TenantID.Rule())
 	}
 	m.names, m.value = nil, value
 	if m.field == "duration" || strings.HasPrefix(strings.TrimPrefix(m.field, "actual_"), "cost") {

@@ -157,7 +157,7 @@ func (r *fileReader) parseRow() (_ Source, problem error) {
 		}
 		return text
 	}
-	from := Source{len(r.out.Files), cmp.Or(name(r.fields.tenant, admission.ValidID), anonymous), name(r.fields.category, admission.ValidID)}
+	from := Source{len(r.out.Files), cmp.Or(name(r.fields.tenant, admission.TenantID.Valid), anonymous), name(r.fields.category, admission.CodeID.Valid)}
 	for i := range r.row.amounts {
 		a := amount{number(r.fields.estimates[i]), number(r.fields.actuals[i])}
 		if a.estimate == admission.Absent {

@@ -76,11 +76,11 @@ func checkName(text string) error {
 // toID returns text unchanged if it is a valid ID. Otherwise it keeps up to 48 bytes, replaces the
 // invalid characters and appends a hash, so that "a b" and "a,b" stay distinct.
 func toID(text string) string {
-	if admission.ValidID(text) {
+	if admission.TenantID.Valid(text) {
 		return text
 	}
 	start := strings.Map(func(r rune) rune {
-		if !admission.IsIDRune(r) {
+		if !admission.TenantID.Allows(r) {
 			return '_'
 		}
 		return r

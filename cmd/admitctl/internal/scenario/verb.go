@@ -55,9 +55,9 @@ var verbs = []verb{
 	{
 		name: "acquire",
 		fields: []field{
-			must("pool", asText), must("tenant", asID), may("category", asText), may("cost", asNumber(1, maxTokens)),
+			must("pool", asText), must("tenant", asTenant), may("category", asText), may("cost", asNumber(1, maxTokens)),
 			may("ttl", asDuration(minTTL, maxTTL)), may("request_id", asText), may("as", asText),
-			may("max_wait", asDuration(0, maxWait)), may("lock_key", asID), may("dedupe_key", asID),
+			may("max_wait", asDuration(0, maxWait)), may("lock_key", asLabel), may("dedupe_key", asLabel),
 			may("rate_only", asFlag), may("settle", asFlag), may("backlog", asNumber(0, maxTokens)),
 			may("costs", asAmounts), may("keys", asKeys), may("report_limits", asFlag),
 			may("max_hold", asMaxHold), may("worker_id", asText),
@@ -73,7 +73,7 @@ var verbs = []verb{
 		fields: []field{
 			must("pool", asText), may("max_items", asNumber(1, maxItems)), may("ttl", asDuration(minTTL, maxTTL)),
 			may("lanes", asTexts), may("categories", asTexts), may("request_id", asText), may("as", asText),
-			may("tenant", asID), may("lane_limits", asLimits), may("node", asNode), may("batch", asBatch),
+			may("tenant", asTenant), may("lane_limits", asLimits), may("node", asNode), may("batch", asBatch),
 			may("max_hold", asMaxHold), may("worker_id", asText),
 		},
 		expects: []string{"claims", "keys", "attempts", "held", "next_due_in", "replayed", "cost", "costs", "due_at", "error"},
@@ -82,13 +82,13 @@ var verbs = []verb{
 	{
 		name: "schedule",
 		fields: []field{
-			must("pool", asText), must("tenant", asID), must("key", asID), may("category", asText), may("route", asID), may("group", asID),
+			must("pool", asText), must("tenant", asTenant), must("key", asJobKey), may("category", asText), may("route", asLabel), may("group", asLabel),
 			may("due_in", asDuration(0, maxDue)), may("max_attempts", asNumber(1, 1000)),
 			may("every", asDuration(admission.MinEvery, admission.MaxPeriod)), may("cadence", asText),
 			may("request_id", asText), may("dedupe", asFlag), may("rerun", asFlag),
 			may("cost", asNumber(1, maxTokens)), may("costs", asAmounts),
 			may("deadline_at", asTime), may("deadline_in", asDuration(time.Millisecond, maxDue)),
-			may("lock_key", asID), may("keys", asKeys), may("ordered", asFlag), may("max_hold", asMaxHold), may("catch_up", asCatchUp),
+			may("lock_key", asLabel), may("keys", asKeys), may("ordered", asFlag), may("max_hold", asMaxHold), may("catch_up", asCatchUp),
 		},
 		expects: []string{"error"},
 		check:   checkSchedule,
@@ -96,32 +96,32 @@ var verbs = []verb{
 	},
 	{
 		name:    "unschedule",
-		fields:  []field{must("pool", asText), must("tenant", asID), must("key", asID)},
+		fields:  []field{must("pool", asText), must("tenant", asTenant), must("key", asJobKey)},
 		expects: []string{"error"},
 		do:      (*run).unschedule,
 	},
 	{
 		name:    "run_now",
-		fields:  []field{must("pool", asText), must("tenant", asID), must("key", asID)},
+		fields:  []field{must("pool", asText), must("tenant", asTenant), must("key", asJobKey)},
 		expects: []string{"error"},
 		do:      (*run).runNow,
 	},
 	{
 		name:    "redrive",
-		fields:  []field{must("pool", asText), may("failure_code", asID)},
+		fields:  []field{must("pool", asText), may("failure_code", asCode)},
 		expects: []string{"redriven"},
 		do:      (*run).redrive,
 	},
 	{
 		name:    "explain",
-		fields:  []field{must("pool", asText), must("tenant", asID), must("key", asID)},
+		fields:  []field{must("pool", asText), must("tenant", asTenant), must("key", asJobKey)},
 		expects: []string{"reason", "blocking", "waits_for", "error"},
 		do:      (*run).explain,
 	},
 	{
 		name: "report_demand",
 		fields: []field{
-			must("pool", asText), must("tenant", asID), may("category", asText), may("backlog", asNumber(0, maxTokens)),
+			must("pool", asText), must("tenant", asTenant), may("category", asText), may("backlog", asNumber(0, maxTokens)),
 			may("ttl", asDuration(time.Millisecond, maxWait)),
 		},
 		expects: []string{"error"},
@@ -139,7 +139,7 @@ var verbs = []verb{
 			must("permit", asText), may("outcome", asOutcome), may("actual_cost", asNumber(0, maxTokens)),
 			may("retry_after", asDuration(0, maxDue)), may("bucket", asText), may("result", asFinding),
 			may("tenant_only", asFlag), may("actual_costs", asAmounts), may("observed", asAmounts), may("unbilled", asFlag),
-			may("failure_code", asID), may("overloaded", asFlag), may("next_run_in", asDuration(0, maxDue)), may("next_run_at", asTime),
+			may("failure_code", asCode), may("overloaded", asFlag), may("next_run_in", asDuration(0, maxDue)), may("next_run_at", asTime),
 		},
 		expects: []string{"ok", "result", "bucket_ignored", "loss_reason"},
 		check:   checkRelease,
@@ -157,7 +157,7 @@ var verbs = []verb{
 	{
 		name: "update_tenant",
 		fields: []field{
-			must("pool", asText), must("tenant", asID), may("weight", asNumber(1, admission.MaxWeight)),
+			must("pool", asText), must("tenant", asTenant), may("weight", asNumber(1, admission.MaxWeight)),
 			may("preferred_active", asNumber(0, admission.MaxSlots)), may("max_active", asNumber(1, admission.MaxSlots)),
 			may("lane", asText), may("plan", asText), may("clear", asTexts),
 		},
@@ -166,7 +166,7 @@ var verbs = []verb{
 	},
 	{
 		name:    "delete_tenant",
-		fields:  []field{must("pool", asText), must("tenant", asID)},
+		fields:  []field{must("pool", asText), must("tenant", asTenant)},
 		expects: []string{"error"},
 		do:      (*run).deleteTenant,
 	},
@@ -191,10 +191,10 @@ var verbs = []verb{
 	},
 }
 
-var bucketFields = []field{must("pool", asText), must("bucket", asText), may("tenant", asID), may("key", asText)}
+var bucketFields = []field{must("pool", asText), must("bucket", asText), may("tenant", asTenant), may("key", asText)}
 
 var pauseFields = []field{
-	must("pool", asText), may("tenant", asID), may("lane", asText), may("bucket", asText), may("group", asID),
+	must("pool", asText), may("tenant", asTenant), may("lane", asText), may("bucket", asText), may("group", asLabel),
 }
 
 func findVerb(name string) *verb {
@@ -235,10 +235,14 @@ func asText(r *reader, c *call, name string, node *yaml.Node) {
 	c.texts[name] = r.Text(node)
 }
 
-func asID(r *reader, c *call, name string, node *yaml.Node) {
-	asText(r, c, name, node)
-	if id := c.texts[name]; id != "" && !admission.ValidID(scope{1, 1}.expand(id)) {
-		r.Fail(node, "expected %s, got %q", admission.IDRule, id)
+var asTenant, asJobKey, asLabel, asCode = asID(admission.TenantID), asID(admission.JobKeyID), asID(admission.LabelID), asID(admission.CodeID)
+
+func asID(kind admission.IDKind) func(*reader, *call, string, *yaml.Node) {
+	return func(r *reader, c *call, name string, node *yaml.Node) {
+		asText(r, c, name, node)
+		if id := c.texts[name]; id != "" && !kind.Valid(scope{1, 1}.expand(id)) {
+			r.Fail(node, "expected %s, got %q", kind.Rule(), id)
+		}
 	}
 }
 

@@ -19,7 +19,7 @@ type holder struct{ tenant, key string }
 // layout.
 func (h holder) String() string {
 	key := h.key
-	if key != "" && !admission.ValidID(key) {
+	if key != "" && !admission.CodeID.Valid(key) {
 		key = strconv.QuoteToGraphic(key)
 	}
 	if h.tenant != "" && key != "" {

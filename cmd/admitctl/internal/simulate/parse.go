@@ -195,8 +195,8 @@ func (r *parser) poolNamed(name string) *admission.PoolPolicy {
 // label reads a name that must be a valid ID.
 func (r *parser) label(node *yaml.Node) string {
 	name := r.Text(node)
-	if !admission.ValidID(name) && node.Kind == yaml.ScalarNode {
-		r.Fail(node, "expected %s, got %s", admission.IDRule, policy.Found(node))
+	if !admission.TenantID.Valid(name) && node.Kind == yaml.ScalarNode {
+		r.Fail(node, "expected %s, got %s", admission.TenantID.Rule(), policy.Found(node))
 	}
 	return name
 }

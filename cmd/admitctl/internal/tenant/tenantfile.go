@@ -10,6 +10,7 @@ import (
 	"google.golang.org/protobuf/proto"
 	"google.golang.org/protobuf/reflect/protoreflect"
 
+	"github.com/admitd/admit/admission"
 	"github.com/admitd/admit/cmd/admitctl/internal/bulk"
 	"github.com/admitd/admit/internal/input"
 	admitv1 "github.com/admitd/admit/proto/admit/v1"
@@ -32,9 +33,6 @@ var tenantSchema = bulk.Schema[*admitv1.Tenant]{
 	Limits: bulk.Limits{JSONRows: 1_000_000, JSONBytes: 4 << 30, CSVRows: 1_000_000, HeldBytes: 64 << 20},
 }
 
-// maxIDBytes is the API's limit on a tenant ID.
-const maxIDBytes = 128
-
 func newTenantFile(name string, defaults *admitv1.Tenant, format bulk.Format, money moneyBuckets) *tenantFile {
 	schema := tenantSchema
 	schema.SetMap, schema.SetJSONMap = money.setMap, money.setJSONMap
@@ -55,8 +53,8 @@ func newTenantFile(name string, defaults *admitv1.Tenant, format bulk.Format, mo
 			switch id := row.Value.GetId(); {
 			case id == "":
 				return errors.New("id: is required; add the tenant's ID or remove the row")
-			case len(id) > maxIDBytes:
-				return fmt.Errorf("id: %.64q has %d bytes, at most %d are allowed", id, len(id), maxIDBytes)
+			case len(id) > admission.MaxTenantBytes:
+				return fmt.Errorf("id: %.64q has %d bytes, at most %d are allowed", id, len(id), admission.MaxTenantBytes)
 			case lines[id] != 0:
 				return fmt.Errorf("id: %q is also on line %d; keep one row for each tenant", id, lines[id])
 			default:

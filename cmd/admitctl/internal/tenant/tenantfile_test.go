@@ -40,7 +40,7 @@ func TestRowSpellings(t *testing.T) {
 		`{"id":"t","lane_max_active":{"x":1.5}}`: `f:1: lane_max_active: x: expected a whole number, got "1.5"`,
 		"id,weight\n,1":                          "f:2: id: is required",
 		"id\nt\n\nt":                             `f:4: id: "t" is also on line 2`,
-		"id\n" + strings.Repeat("t", 129):        "f:2: id: \"" + strings.Repeat("t", 64) + `" has 129 bytes`,
+		"id\n" + strings.Repeat("t", 255):        "f:2: id: \"" + strings.Repeat("t", 64) + `" has 255 bytes`,
 		"id,weight\nt,1\nTotal,1":                `f:3: id: "Total" looks like a row of totals`,
 		`{"id":"Total","weight":2}`:              "--weight 2",
 	} {

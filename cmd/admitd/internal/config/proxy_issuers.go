@@ -170,8 +170,8 @@ func checkTenantRules(wrong *problems, at string, rules []oidc.TenantRule) {
 			wrong.add(key+".value", "is %.140q, must be a value of the tenant claim, and be given once", rule.Value)
 		}
 		seen[rule.Value] = true
-		if !admission.ValidID(rule.Tenant) {
-			wrong.add(key+".tenant", "%.140q must be %s", rule.Tenant, admission.IDRule)
+		if !admission.TenantID.Valid(rule.Tenant) {
+			wrong.add(key+".tenant", "%.140q must be %s", rule.Tenant, admission.TenantID.Rule())
 		}
 	}
 }

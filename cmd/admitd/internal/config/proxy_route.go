@@ -184,8 +184,8 @@ func checkRoute(wrong *problems, at string, r proxy.Route) {
 			wrong.add(at+"path", "%q must begin with /, as must each of allow_paths", path)
 		}
 	}
-	if r.Tenant != "" && !admission.ValidID(r.Tenant) {
-		wrong.add(at+"tenant", "%.140q must be %s", r.Tenant, admission.IDRule)
+	if r.Tenant != "" && !admission.TenantID.Valid(r.Tenant) {
+		wrong.add(at+"tenant", "%.140q must be %s", r.Tenant, admission.TenantID.Rule())
 	}
 	checkHeaderName(wrong, at+"category_header", r.CategoryHeader)
 	checkHeaderName(wrong, at+"provider_key_header", r.ProviderKeyHeader)

@@ -8,12 +8,10 @@ import (
 	"strings"
 	"time"
 
+	"github.com/admitd/admit/admission"
 	"github.com/admitd/admit/cmd/admitd/internal/oidc"
 	"github.com/admitd/admit/internal/auth/access"
 )
-
-// maxTenantBytes is the longest tenant that admit accepts.
-const maxTenantBytes = 128
 
 // keyHeaders are where the providers' SDKs put an API key.
 var keyHeaders = []string{"Authorization", "X-Api-Key", "Api-Key", "X-Goog-Api-Key"}
@@ -72,8 +70,8 @@ func (h *handler) tenantOf(req *http.Request, c *caller, r *route) (string, *ref
 		return "", refuse(http.StatusForbidden, "PERMISSION_DENIED", "this %s does not belong to exactly one tenant, and the proxy has no tenant_header to choose one", credential)
 	case named == "":
 		return "", refuse(http.StatusBadRequest, "INVALID_FIELD", "the header %s must name the tenant", h.cfg.TenantHeader)
-	case len(named) > maxTenantBytes:
-		return "", refuse(http.StatusBadRequest, "INVALID_FIELD", "the tenant has %d bytes; at most %d are allowed", len(named), maxTenantBytes)
+	case len(named) > admission.MaxTenantBytes:
+		return "", refuse(http.StatusBadRequest, "INVALID_FIELD", "the tenant has %d bytes; at most %d are allowed", len(named), admission.MaxTenantBytes)
 	case !allowed.Allows(named):
 		return "", refuse(http.StatusForbidden, "PERMISSION_DENIED", "this %s may not act for the tenant %q", credential, named)
 	}

@@ -98,7 +98,7 @@ func TestBadRequestsDoNotReachTheTarget(t *testing.T) {
 	}{
 		{r.do("GET", "/v1/x", ""), 400, "X-Tenant must name the tenant"},
 		{r.post("a b<c>", "/v1/x", ""), 400, "tenant: "},
-		{r.post(strings.Repeat("a", 129), "/v1/x", ""), 400, "129 bytes"},
+		{r.post(strings.Repeat("a", 255), "/v1/x", ""), 400, "255 bytes"},
 		{r.post("a", "/v1/x", "", "X-Tenant: b"), 400, "2 times"},
 		{r.post("b", "/v1/x", ""), 403, "UNKNOWN_TENANT"},
 		{r.post("a", "/admin", ""), 403, "allow_paths"},

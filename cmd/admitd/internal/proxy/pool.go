@@ -68,6 +68,9 @@ func (p *pool) rankOf(lane string) int {
 	return slices.IndexFunc(p.lanes, func(l *admitv1.Lane) bool { return l.GetName() == lane })
 }
 
+// maxCategoryBytes is the API's limit on a category.
+const maxCategoryBytes = 128
+
 // categoryOf returns the category named after a model, in any of its spellings. Failing that, it drops dash-separated
 // suffixes, so gpt-4o-mini can use gpt-4o; the longest match wins. A fine-tuned model falls back to its base model. It
 // returns "" if nothing matches.
@@ -82,7 +85,7 @@ func (p *pool) categoryOf(model string) string {
 		return names[i]
 	}
 	for _, name := range names {
-		name = name[:min(len(name), maxTenantBytes)]
+		name = name[:min(len(name), maxCategoryBytes)]
 		for p.limits[name] == nil {
 			name = name[:max(strings.LastIndexByte(name, '-'), 0)]
 		}

@@ -1,5 +1,5 @@
 # 26:10: expected a duration from 0s to 878400h, got "soon"
-# 26:43: expected 1 to 128 bytes of letters, digits and ._:/-@+|=, got "a b"
+# 26:43: expected 1 to 254 bytes of letters, digits and ._:/-@+|='&#%!~, got "a b"
 # 26:56: expected a whole number from 1 to 9007199254740992, got "0"
 # 26:64: expected a duration from 1s to 24h, got "25h"
 # 27:42: expected a whole number from 1 to 9007199254740992, got "-3"
