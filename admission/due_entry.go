@@ -255,7 +255,7 @@ type jobExtra struct {
 	diedAt    Wall
 	deadSince Instant
 	// redriven means that a redrive set the job's queue position, and sentBack that losePlace did. In both
-	// cases, and after a snooze, firstDue holds its original due time.
+	// cases, and after a snooze, firstDue holds its original due time. After a DONE it holds the named time, if that was past.
 	redriven, sentBack bool
 	// hurried means that a RunNow arrived during the current claim.
 	hurried bool
@@ -287,7 +287,7 @@ func (x jobExtra) orPlain() *jobExtra {
 
 // firstDue returns when the job, or this occurrence of it, first came due.
 func (e *dueJob) firstDue() Wall {
-	if e.extra != nil && (e.extra.redriven || e.extra.sentBack || e.extra.named == namedBySnooze) {
+	if e.extra != nil && (e.extra.redriven || e.extra.sentBack || e.extra.named == namedBySnooze || e.namedInThePast()) {
 		return e.extra.firstDue
 	}
 	return e.first

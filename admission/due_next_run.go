@@ -1,6 +1,7 @@
 package admission
 
 import (
+	"cmp"
 	"math"
 	"time"
 )
@@ -11,10 +12,11 @@ import (
 //	attempts         as before the claim     start afresh
 //	occurrence       the same                a new one, and the grid restarts
 //	place in order   kept                    last
+//	deadline_in      the same deadline       counts from the new run
 //
 // Both move the job's queue position (dueJob.first) to that time, so the wait is not counted as backlog. A snooze keeps the
-// time of its occurrence in jobExtra.firstDue. Neither moves the deadline. OutcomeNotStarted with a next run is a snooze
-// that refunds its buckets.
+// time of its occurrence in jobExtra.firstDue, and so does a new run whose named time is past. OutcomeNotStarted with a
+// next run is a snooze that refunds its buckets.
 
 // namedBy is the kind of release that set a job's queue position, or 0.
 type namedBy uint8
@@ -29,6 +31,8 @@ type nextRun struct {
 	at Wall
 	// seconds is the delay that at was computed from, rounded up, or fixedTime. A repair of the clock needs it.
 	seconds int32
+	// past is the time that was asked for, if that is before at.
+	past Wall
 }
 
 // fixedTime marks a time that the caller gave, which is right even if the cluster's clock was wrong. A recurring job's is
@@ -37,15 +41,18 @@ const fixedTime = -1
 
 // runIn returns the next run after a delay.
 func runIn(now Wall, d time.Duration) nextRun {
-	return nextRun{now.Add(d), int32((d + time.Second - 1) / time.Second)}
+	return nextRun{at: now.Add(d), seconds: int32((d + time.Second - 1) / time.Second)}
 }
 
 // runAt returns the next run at a time. A time in the past gains no place in the queue.
 func runAt(now, at Wall) nextRun {
-	if at <= now {
-		return runIn(now, 0)
+	switch {
+	case at > now:
+		return nextRun{at: at, seconds: fixedTime}
+	case at > NextRunNow && at < now:
+		return nextRun{at: now, past: at}
 	}
-	return nextRun{at, fixedTime}
+	return runIn(now, 0)
 }
 
 // NextRunNow is a Release.NextRunAt that means at once, since a NextRunIn of 0 names no run.
@@ -77,8 +84,12 @@ func (x *dueIndex) snooze(e *dueJob, next nextRun) {
 func (x *dueIndex) runAgain(e *dueJob, hit bool, next nextRun) {
 	was := e.pinnedExtra()
 	extra := jobExtra{terms: was.terms}
+	if x.featureLevel.has(keepNamedTimes) {
+		extra.firstDue = next.past
+		extra.terms.startDeadline(next.at)
+	}
 	if was.redriven { // it still has no deadline
-		extra.redriven, extra.firstDue = true, next.at
+		extra.redriven, extra.firstDue = true, cmp.Or(extra.firstDue, next.at)
 	}
 	if e.recur != nil {
 		r, _ := e.recur.following(e.firstDue(), hit, x.w)
@@ -119,6 +130,9 @@ func (e *dueJob) named() namedBy {
 	}
 	return e.extra.named
 }
+
+// namedInThePast reports whether the job's run counts as due from before the DONE that named it.
+func (e *dueJob) namedInThePast() bool { return e.named() == namedByDone && e.extra.firstDue != 0 }
 
 // asleep reports whether a queued job has neither failed nor been throttled since a release named its time.
 func (e *dueJob) asleep() bool {

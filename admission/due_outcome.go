@@ -25,6 +25,8 @@ func (s *State) finishClaim(ref permitRef, ended Attempt, how claimEnd) {
 		t := e.flow().tenant
 		s.issueReceipt(t.pool, &idempotency.Receipt{Tenant: t.id, Key: e.key})
 	}
+	e, change := s.due.takeChange(e)
+	defer s.applyChange(ref.permit.flow.tenant, change)
 	if r := e.pendingRerun(); r != nil {
 		var failed *Attempt
 		if outcome == OutcomeFailed || outcome == OutcomeExpired || outcome == OutcomeDead {
@@ -120,6 +122,8 @@ func (x *dueIndex) queueAgain(e *dueJob, due Wall) {
 
 // unclaim undoes a claim. A pending rerun replaces the job, as after any other outcome.
 func (s *State) unclaim(e *dueJob) {
+	e, change := s.due.takeChange(e)
+	defer s.applyChange(e.flow().tenant, change)
 	if r := e.pendingRerun(); r != nil {
 		s.startRerun(e, r, false, nil)
 		return

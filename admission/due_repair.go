@@ -96,6 +96,10 @@ func (r timeRepair) job(e dueJob) dueJob {
 			next.firstDue, e.extra = came, &next
 		}
 	}
+	if e.namedInThePast() && !e.extra.redriven && !e.sentBack() && e.firstDue() > e.first {
+		next := *e.extra
+		next.firstDue, e.extra = 0, &next
+	}
 	if retries {
 		e.due = max(e.first, r.retry(&e))
 	} else {
@@ -109,9 +113,16 @@ func (r timeRepair) job(e dueJob) dueJob {
 	if again := e.pendingRerun(); again != nil && again.due > again.spec.due(r.now) {
 		e.extra = e.withRerun(rerun{again.spec, again.spec.due(r.now), again.cadence, again.seq})
 	}
-	if t := e.terms(); t.deadlineIn > 0 && t.deadlineAt > e.scheduledAt(r.now).Add(t.deadlineIn) {
+	latest := e.scheduledAt(r.now) // that its deadline can count from
+	if e.named() != 0 && e.flow().lane.pool.featureLevel.has(keepNamedTimes) {
+		latest = max(latest, r.now)
+		if e.named() == namedByDone {
+			latest = max(latest, e.first)
+		}
+	}
+	if t := e.terms(); t.deadlineIn > 0 && t.deadlineAt > latest.Add(t.deadlineIn) {
 		next := *e.extra
-		next.terms.deadlineAt = e.scheduledAt(r.now).Add(t.deadlineIn)
+		next.terms.startDeadline(latest)
 		e.extra = &next
 	}
 	return e

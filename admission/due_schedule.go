@@ -75,12 +75,18 @@ func (s *State) scheduleOne(p *pool, spec *JobSpec) ScheduledJob {
 		s.memory.refused++
 		return ScheduledJob{Status: ScheduleShed, Reason: QueueFull, Err: err}
 	}
-	switch {
+	switch keepsRun := old != nil && old.keepsRunFor(spec); {
+	case running && keepsRun:
+		s.setPendingRerun(old, spec)
+		return ScheduledJob{Status: ScheduleReplaced, dead: oversized || (spec.DeadlineAt != 0 && spec.DeadlineAt <= s.w)}
 	case running && (spec.Rerun || s.featureLevel.has(rerunByDefault)):
 		s.setPendingRerun(old, spec)
 		return ScheduledJob{Status: ScheduleRerun, dead: oversized || s.tooLate(spec)}
 	case spec.Dedupe && (old == nil || !old.dedupe) && t.jobDedupeKeysFull(lane):
 		return ScheduledJob{Status: ScheduleShed, Reason: Cardinality}
+	case keepsRun:
+		s.changeFields(old, &rerun{spec: *spec})
+		return ScheduledJob{Status: ScheduleReplaced, dead: oversized || (spec.DeadlineAt != 0 && spec.DeadlineAt <= s.w)}
 	}
 	status, seq := Scheduled, uint64(0)
 	if old != nil {
@@ -215,13 +221,17 @@ func (t *tenant) recurrenceFor(spec *JobSpec) (*recurrence, *Error) {
 }
 
 func (e *dueJob) sameRecurrence(spec *JobSpec) bool {
+	return e.sameInterval(spec) && (spec.Every == 0 || e.recur.latest == spec.CatchUpLatest)
+}
+
+func (e *dueJob) sameInterval(spec *JobSpec) bool {
 	switch {
 	case e.recur == nil:
 		return spec.Every == 0 && spec.Cadence == ""
 	case e.recur.cadence != nil:
 		return e.recur.cadence.Name == spec.Cadence
 	}
-	return e.recur.every == spec.Every && e.recur.latest == spec.CatchUpLatest
+	return e.recur.every == spec.Every
 }
 
 // jobRefusal returns why the tenant cannot add a job to the lane, or ReasonNone.

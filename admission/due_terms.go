@@ -34,6 +34,13 @@ func (t terms) asScheduled() terms {
 	return t
 }
 
+// startDeadline fixes the deadline of a run whose time a release has named, if it has a deadlineIn.
+func (t *terms) startDeadline(due Wall) {
+	if t.deadlineIn > 0 {
+		t.deadlineAt = due.Add(t.deadlineIn)
+	}
+}
+
 func (t terms) costly() bool { return t.cost > 1 || t.costs != "" }
 
 func (t terms) keyed() bool { return t.lock != "" || t.keys != "" }

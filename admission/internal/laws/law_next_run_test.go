@@ -115,6 +115,9 @@ func jobsRunWhenTheyAsk(t *trial) error {
 		case step == "again" && next == now && spec.Every > 0: // an extra occurrence, which the law does not follow
 			ran, wasDone = runs, true
 			l.log(admission.Unschedule{Pool: poolName, Tenant: spec.Tenant, Key: spec.Key})
+		case step == "again" && spec.Every == 0 && next != now && t.IntN(4) == 0:
+			op.NextRunIn, op.NextRunAt = 0, now.Add(-delay)
+			want, wasDone = expectedRun{now, now, op.NextRunAt, 1}, true
 		case step == "again":
 			want, wasDone = expectedRun{next, next, next, 1}, true
 		case step == "done" && spec.Every > 0:
@@ -124,7 +127,15 @@ func jobsRunWhenTheyAsk(t *trial) error {
 			op.Outcome, op.NextRunIn, op.NextRunAt = admission.OutcomeFailed, 0, 0
 			want = expectedRun{now.Add(retry / 2), now.Add(retry), want.dueAt, want.attempt + 1}
 		}
+		change := func() { // a deploy that adds a field moves no run
+			if spec.Every > 0 && ran < runs && t.IntN(4) == 0 {
+				spec.MaxHold += time.Hour
+				l.schedule(spec)
+			}
+		}
+		change()
 		l.must(l.log(op).(*admission.ReleaseResult).Err)
+		l.atOnce(change)
 	})
 	l.schedule(spec)
 	if successor := spec; spec.Ordered {

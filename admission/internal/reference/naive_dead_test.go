@@ -21,6 +21,7 @@ const (
 // fail notes an attempt that failed: the entry comes due again after a backoff
 // counted from a time, or is dead.
 func (n *naive) fail(p *naivePool, e *naiveEntry, outcome admission.Outcome, from admission.Wall) {
+	defer n.changeFields(p, e)
 	earlier := int32(len(e.history))
 	e.note(admission.Attempt{Number: e.attempts, Outcome: outcome, EndedAt: from, WorkerID: e.claim.worker, FailureCode: e.claim.failure})
 	if history := e.history; n.startRerun(p, e) {

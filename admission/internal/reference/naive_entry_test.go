@@ -36,7 +36,7 @@ type naiveEntry struct {
 	diedAt   admission.Wall
 	buriedAt admission.Instant
 	redriven bool
-	cameDue  admission.Wall // of one that was redriven or snoozed
+	cameDue  admission.Wall // of one that was redriven or snoozed, or whose named time was past
 
 	namedBy admission.Outcome // of the release that gave the time of this run, if one did
 	hurried bool              // by a RunNow during its claim
@@ -51,7 +51,7 @@ type naiveEntry struct {
 
 // dueAt is when an entry, or this occurrence of it, first came due.
 func (e *naiveEntry) dueAt() admission.Wall {
-	if e.redriven || e.namedBy == admission.OutcomeSnoozed {
+	if e.redriven || (e.namedBy != 0 && e.cameDue != 0) || e.namedBy == admission.OutcomeSnoozed {
 		return e.cameDue
 	}
 	return e.first
@@ -167,6 +167,11 @@ func (n *naive) scheduleOne(p *naivePool, spec admission.JobSpec) admission.Sche
 	e := &naiveEntry{tenant: spec.Tenant, spec: spec, lane: lane, asked: asked, due: due, cadence: cadence}
 	p.followPolicy(e)
 	e.first = e.due
+	if old != nil && old.sameTiming(spec) {
+		old.rerun, n.doomed = e, spec.DeadlineAt != 0 && spec.DeadlineAt <= n.w
+		n.changeFields(p, old)
+		return admission.ScheduledJob{Status: admission.ScheduleReplaced}
+	}
 	if running {
 		old.rerun = e
 		return admission.ScheduledJob{Status: admission.ScheduleRerun}
@@ -248,6 +253,7 @@ func (n *naive) unschedule(op admission.Unschedule) *admission.UnscheduleResult 
 
 // report ends a claim as its holder says.
 func (n *naive) report(p *naivePool, e *naiveEntry, op *admission.Release) {
+	defer n.changeFields(p, e)
 	if finishes(op) {
 		n.noteFinished(p, e)
 	}

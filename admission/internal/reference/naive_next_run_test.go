@@ -28,7 +28,10 @@ func (n *naive) runNext(e *naiveEntry, op *admission.Release) bool {
 			n.seq++
 			e.seq, e.attempts, e.unstarted, e.history = n.seq, 0, 0, nil
 		}
-		if e.cameDue = 0; e.redriven {
+		e.cameDue, e.extended = 0, at.Add(e.spec.DeadlineIn)
+		if op.NextRunAt > admission.NextRunNow && op.NextRunAt < n.w {
+			e.cameDue = op.NextRunAt
+		} else if e.redriven {
 			e.cameDue = at
 		}
 	}

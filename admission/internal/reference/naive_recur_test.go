@@ -106,3 +106,31 @@ func naiveDelay(c *admission.CadencePolicy, misses int) time.Duration {
 	}
 	return delay
 }
+
+// sameTiming reports whether an entry recurs, with the first time and the interval of a spec.
+func (e *naiveEntry) sameTiming(spec admission.JobSpec) bool {
+	timing := func(s admission.JobSpec) admission.JobSpec {
+		return admission.JobSpec{Relative: s.Relative, DueAt: s.DueAt, DueIn: s.DueIn, Every: s.Every, Cadence: s.Cadence}
+	}
+	return e.recurs() && sameSpec(timing(e.spec), timing(spec))
+}
+
+// changeFields gives a queued entry the fields of its rerun, which has the same timing.
+func (n *naive) changeFields(p *naivePool, e *naiveEntry) {
+	if e.rerun == nil || e.claim != nil {
+		return
+	}
+	e.spec, e.asked, e.rerun, e.extended = e.rerun.spec, e.rerun.asked, nil, 0
+	if lane, err := p.laneOf(e.tenant, e.spec.Category); err == nil {
+		e.lane = lane
+	}
+	switch e.namedBy {
+	case admission.OutcomeDone:
+		e.extended = e.first.Add(e.spec.DeadlineIn)
+	case admission.OutcomeSnoozed:
+		e.extended = e.dueAt().Add(e.spec.DeadlineIn)
+	}
+	n.seq++
+	e.seq, e.waits = n.seq, e.due > e.first
+	p.followPolicy(e)
+}

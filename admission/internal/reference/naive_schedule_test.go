@@ -92,7 +92,7 @@ func (p *naivePool) entryDedupeKeys() []string {
 // startRerun turns an entry whose claim ended into its rerun, and reports whether it had one.
 func (n *naive) startRerun(p *naivePool, e *naiveEntry) bool {
 	next := e.rerun
-	if next == nil {
+	if next == nil || e.sameTiming(next.spec) {
 		return false
 	}
 	next.lane = e.lane
