@@ -175,6 +175,7 @@ var ruleLevels = [ruleCount]FeatureLevel{
 	lingerAfterShortCalls: Level11,
 	watchOrderedKeys:      Level11,
 	ordinaryNames:         Level11,
+	billOnce:              Level11,
 	keepNamedTimes:        Level11,
 }
 

@@ -347,6 +347,8 @@ const (
 	// keepNamedTimes: a deadline_in counts from each run, a named time in the past stays the run's due time, and a recurring job
 	// that is scheduled again keeps its next run unless its timing has changed.
 	keepNamedTimes
+	// billOnce: the usage ledger counts work with earlier grants once, with the largest of their costs.
+	billOnce
 
 	ruleCount
 )

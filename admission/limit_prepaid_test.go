@@ -46,3 +46,41 @@ func TestAPrepaidWaiterOutlastsASpentBudget(t *testing.T) {
 	s.release(holder)
 	want(t, "the waiter is granted", len(s.Ended()) == 1 && s.Ended()[0].Result.Decision.Granted(), true)
 }
+
+func TestTheLedgerAgreesWithTheQuota(t *testing.T) {
+	input := func(n int64) Amounts { return NewAmounts(map[string]int64{"input": n}) }
+	quota := PoolPolicy{PermitTTL: time.Minute, Buckets: []BucketPolicy{
+		{Name: "quota", Scope: ScopeTenant, Capacity: 100, OneShot: true}, {Name: "input", Scope: ScopeTenant, Meter: "input", Capacity: 100, OneShot: true},
+	}}
+	for name, end := range map[string]func(*story, *Acquire){
+		"spent": func(s *story, op *Acquire) {
+			op.RateOnly = true
+			s.acquire(op)
+		},
+		"released": func(s *story, op *Acquire) { s.release(s.acquire(op).Permit.Token) },
+		"expired": func(s *story, op *Acquire) {
+			s.acquire(op)
+			s.wait(time.Hour)
+		},
+		"refunded": func(s *story, op *Acquire) { s.release(s.acquire(op).Permit.Token, with(OutcomeNotStarted)) },
+		"amended": func(s *story, op *Acquire) {
+			token := s.acquire(op).Permit.Token
+			s.release(token)
+			s.restoreFromSnapshot()
+			s.release(token, settledAt(30), amending)
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			s := ledgerStory(t, quota)
+			first := Acquire{Pool: "p", Tenant: "a", Cost: 2, Costs: input(3), RateOnly: true}
+			s.acquire(new(first))
+			second := &Acquire{Pool: "p", Tenant: "a", Cost: 5, Costs: input(7)}
+			s.Prepay(second, []Acquire{first})
+			end(s, second)
+			billed := usageOf(s.State, "a")
+			want(t, "grants", billed.Grants, 1)
+			want(t, "cost", billed.Cost, 100-s.left("a", "quota"))
+			want(t, "input", billed.Meters[0].Amount, 100-s.left("a", "input"))
+		})
+	}
+}

@@ -32,9 +32,14 @@ func (p *pool) record(k usage.Key, used *usage.Totals) {
 // done until a release reports another outcome.
 func (p *pool) recordSpent(tenant string, u *limit.Usage, releasable bool) {
 	if p.usage.Enabled() {
-		used := usage.Totals{Grants: 1, Cost: u.Cost, Meters: appendMeters(make([]usage.Meter, 0, usualMeters), u.Costs)}
-		if releasable {
-			used.Done = 1
+		used := usage.Totals{Cost: u.Cost, Meters: appendMeters(make([]usage.Meter, 0, usualMeters), u.Costs)}
+		deductBilled(u, &used)
+		switch {
+		case billedEarlier(u):
+		case releasable:
+			used.Grants, used.Done = 1, 1
+		default:
+			used.Grants = 1
 		}
 		p.record(usage.Key{Tenant: tenant, Category: u.Category, Keys: u.Keys}, &used)
 	}
@@ -62,6 +67,7 @@ func (c *counters) costsOf(p *permitRow, op *Release, meters []usage.Meter) usag
 			used.Cost = op.ActualCost
 		}
 	}
+	deductBilled(&p.Usage, &used)
 	if op.Outcome == OutcomeExpired {
 		used.MarkExpired()
 	} else if op.Estimated {
@@ -88,13 +94,14 @@ func (s *State) recordRelease(ref permitRef, op *Release) {
 		return
 	}
 	used := s.costsOf(p, op, make([]usage.Meter, 0, usualMeters))
-	used.Grants = 1
-	if p.shareAsked > 0 {
+	switch {
+	case p.shareAsked > 0:
 		used.Grants = op.ShareGrants
-	} else {
+	case !billedEarlier(&p.Usage):
+		used.Grants = 1
 		countOutcome(&used, op.Outcome)
 	}
-	if used.Grants > 0 || used.Cost > 0 { // skip a token lease that was never used
+	if p.shareAsked == 0 || used.Grants > 0 || used.Cost > 0 { // skip a token lease that was never used
 		s.recordEnd(ref, op, &used)
 	}
 }
@@ -120,9 +127,11 @@ func (s *State) recordSpentRelease(p *permitRow, assumed, op *Release) {
 	if !t.pool.usage.Enabled() {
 		return
 	}
-	outcomes := usage.Totals{Done: -1}
-	countOutcome(&outcomes, op.Outcome)
-	t.pool.record(usage.Key{Tenant: t.id, Category: p.Category, Keys: p.Keys}, &outcomes)
+	if !billedEarlier(&p.Usage) {
+		outcomes := usage.Totals{Done: -1}
+		countOutcome(&outcomes, op.Outcome)
+		t.pool.record(usage.Key{Tenant: t.id, Category: p.Category, Keys: p.Keys}, &outcomes)
+	}
 	s.recordLateCosts(t, p, assumed, op)
 }
 
@@ -146,7 +155,7 @@ func (s *State) recordExpiry(ref permitRef) {
 	}
 	op := p.ifLost.asRelease()
 	used := s.costsOf(p, op, nil)
-	if p.shareAsked == 0 {
+	if p.shareAsked == 0 && !billedEarlier(&p.Usage) {
 		used.Grants, used.Expired = 1, 1
 	}
 	s.recordEnd(ref, op, &used)
