@@ -20,14 +20,14 @@ type DeleteOptions struct {
 	DeleteUsage bool
 	// DryRun only counts the rows.
 	DryRun bool
-	// NoWait returns once the deletion has started.
-	NoWait bool
+	// Wait returns only once the deletion is finished. Never set it in one of the tenant's own jobs or requests, whose
+	// end the deletion waits for.
+	Wait bool
 }
 
 // DeleteTenant deletes all that a pool, or AllPools, holds of a tenant, and returns what each pool held. It asks the
-// tenant's running work to stop, and waits until that has ended and the deletion is finished. The cluster finishes it
-// even if ctx ends first. DeleteTenant retries transient failures, and needs the admin role and a connection to nodes,
-// not to a sidecar.
+// tenant's running work to stop, and the cluster finishes the deletion once that has ended. DeleteTenant retries transient
+// failures, and needs the admin role and a connection to nodes, not to a sidecar.
 func (c *Client) DeleteTenant(ctx context.Context, pool, tenant string, options DeleteOptions) ([]*admitv1.TenantData, error) {
 	call := func(dryRun bool) (resp *admitv1.DeleteTenantResponse, err error) {
 		req := &admitv1.DeleteTenantRequest{Pool: pool, Tenant: tenant, DeleteUsage: options.DeleteUsage, DryRun: dryRun}
@@ -44,7 +44,7 @@ func (c *Client) DeleteTenant(ctx context.Context, pool, tenant string, options 
 	if status.Code(err) == codes.Unimplemented {
 		return nil, fmt.Errorf("a sidecar cannot delete a tenant; connect to the cluster's nodes: %w", err)
 	}
-	if err != nil || options.DryRun || options.NoWait {
+	if err != nil || options.DryRun || !options.Wait {
 		return first.GetPools(), err
 	}
 	for latest, pause := first, 20*time.Millisecond; latest.GetDeleting(); pause = min(2*pause, time.Second) {

@@ -47,9 +47,10 @@ func TestDeleteTenant(t *testing.T) {
 		options              client.DeleteOptions
 	}{
 		"waits, after a lost response": {
-			err: refusal(codes.Unavailable, "OUTCOME_UNKNOWN", 0), pool: "api", calls: "delete(api,false,false) count(api,false,false) count(api,false,false)",
+			err: refusal(codes.Unavailable, "OUTCOME_UNKNOWN", 0), pool: "api", options: client.DeleteOptions{Wait: true},
+			calls: "delete(api,false,false) count(api,false,false) count(api,false,false)",
 		},
-		"all pools": {pool: client.AllPools, options: client.DeleteOptions{DeleteUsage: true, NoWait: true}, calls: "delete(,true,true)"},
+		"all pools": {pool: client.AllPools, options: client.DeleteOptions{DeleteUsage: true}, calls: "delete(,true,true)"},
 		"dry run":   {pool: "api", options: client.DeleteOptions{DryRun: true}, calls: "count(api,false,false)"},
 		"sidecar":   {err: status.Error(codes.Unimplemented, ""), pool: "api", message: "sidecar"},
 	} {

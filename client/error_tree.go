@@ -42,8 +42,8 @@ func onlyNothingFound(err error) bool {
 	return !slices.ContainsFunc(parts, func(part error) bool { return part != nil && !onlyNothingFound(part) })
 }
 
-// onlyPermanentRefusals reports whether every separate result in err (see multiWrapType) is a ScheduleError that no
-// retry can cure.
+// onlyPermanentRefusals reports whether every separate result in err (see multiWrapType) is a ScheduleError after
+// which a retry would only do harm.
 func onlyPermanentRefusals(err error) bool {
 	if refusal, ok := err.(*ScheduleError); ok {
 		return refusal.permanent()

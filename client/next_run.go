@@ -17,6 +17,8 @@ type Snooze struct {
 	Delay time.Duration
 	// Until is the time of the next run. A past time means now.
 	Until time.Time
+	// Refund says that the run used nothing, such as a call to the provider. Without it, the run is charged like any other.
+	Refund bool
 }
 
 // Error implements the error interface.
@@ -49,9 +51,9 @@ func (e Snooze) remaining() time.Duration {
 	return time.Until(e.Until)
 }
 
-// SetNextRun keeps the job after this run, and makes it due again at t with fresh attempts. A past time means now. A
-// recurring job counts its later times from t. It applies only if the job ends as DONE, and the last call wins. For a job
-// that is not done, return [Snooze].
+// SetNextRun keeps the job after this run, and makes it due again at t with fresh attempts. A past time runs it at once,
+// with that DueAt. A recurring job counts its later times from t. It applies only if the job ends as DONE, and the last call
+// wins. For a job that is not done, return [Snooze].
 //
 // A time outside the years 1970 to 9999, such as the zero time, fails the job.
 func (c *Claim) SetNextRun(t time.Time) { c.nextRun.Store(&t) }
@@ -81,11 +83,14 @@ func snoozeRelease(err error) Release {
 	if !ok {
 		return Release{Outcome: admitv1.Outcome_OUTCOME_FAILED}
 	}
+	if s.Refund { // without a next run, NOT_STARTED would count against the job
+		return Release{Outcome: admitv1.Outcome_OUTCOME_NOT_STARTED, NextRunIn: max(s.Delay, 1), NextRunAt: s.Until}
+	}
 	return Release{Outcome: admitv1.Outcome_OUTCOME_SNOOZED, NextRunIn: s.Delay, NextRunAt: s.Until}
 }
 
 // earliestSnooze returns the Snooze in err that ends first. It finds none if any separate result in err (see
-// multiWrapType) is a failure, because a snooze would hide that.
+// multiWrapType) is a failure, because a snooze would hide that. It has Refund only if all those results do.
 func earliestSnooze(err error) (earliest Snooze, found bool) {
 	if s, ok := err.(*Snooze); ok && s != nil {
 		err = *s
@@ -93,8 +98,10 @@ func earliestSnooze(err error) (earliest Snooze, found bool) {
 	if s, ok := err.(Snooze); ok {
 		return s, s.check() == nil
 	}
+	refund := true
 	for _, part := range partsOf(err) {
 		s, ok := earliestSnooze(part)
+		refund = refund && (s.Refund || part == nil || (!ok && reflect.TypeOf(err) == multiWrapType))
 		switch {
 		case ok && (!found || s.remaining() < earliest.remaining()):
 			earliest, found = s, true
@@ -102,5 +109,6 @@ func earliestSnooze(err error) (earliest Snooze, found bool) {
 			return Snooze{}, false
 		}
 	}
+	earliest.Refund = found && refund
 	return earliest, found
 }

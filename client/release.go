@@ -75,13 +75,13 @@ func (c *Client) conclude(ctx context.Context, p *Permit, err error) report {
 	return r
 }
 
-// finish releases a permit with the outcome for the handler's error. If admit does not respond, it keeps retrying in
-// the background.
+// finish releases a permit with the outcome for the handler's error. If admit does not respond, or rejects the
+// credential, it keeps retrying in the background.
 func (c *Client) finish(ctx context.Context, p *Permit, err error) error {
 	ctx = context.WithoutCancel(ctx)
 	r := c.conclude(ctx, p, err)
 	err = c.settle(ctx, p, r.withUsage(p))
-	if unanswered(err) {
+	if unanswered(err) || rejectsCredential(err) {
 		c.settling.Add(1)
 		go c.settleInBackground(ctx, p, r.withUsage(p))
 	}
@@ -93,23 +93,28 @@ func unanswered(err error) bool {
 	return again || status.Code(err) == codes.DeadlineExceeded
 }
 
+// rejectsCredential reports whether a node does not know the credential. It may get a rotated token later than its callers.
+func rejectsCredential(err error) bool { return status.Code(err) == codes.Unauthenticated }
+
 // settleInBackground retries a release through an outage. No permits are granted during an outage, so the number of
 // these goroutines is bounded.
 func (c *Client) settleInBackground(ctx context.Context, p *Permit, r report) {
 	defer c.settling.Add(-1)
 	err := c.keepSettling(ctx, p, r)
-	if errors.Is(err, errUndelivered) {
+	if errors.Is(err, errUndelivered) || rejectsCredential(err) {
 		slog.Warn("admit did not get a permit's release, so it charges what the permit reserved and repeats its job")
 	}
 }
 
 var errUndelivered = errors.New("admit was unavailable for an hour, or until the client closed")
 
-// keepSettling retries a release until it gets a response, settleWithin has passed or the client closes.
+// keepSettling retries a release until it gets a response, settleWithin has passed or the client closes. With a rejected
+// credential renewals fail too, so it retries only for as long as the lease can last.
 func (c *Client) keepSettling(ctx context.Context, p *Permit, r report) error {
+	leaseEnds := time.Now().Add(p.TTL)
 	for giveUp := time.Now().Add(settleWithin); time.Now().Before(giveUp) && sleep(c.lifetime, withJitter(time.Second)) == nil; {
 		err := c.settle(ctx, p, r)
-		if !unanswered(err) {
+		if !unanswered(err) && (!rejectsCredential(err) || time.Now().After(leaseEnds)) {
 			return err
 		}
 	}

@@ -38,8 +38,8 @@ func (c *Client) Schedule(ctx context.Context, req *admitv1.ScheduleRequest) (re
 
 // ScheduleError reports that some jobs of a [Client.Schedule] call were refused, and the others were scheduled.
 //
-// If a [Worker]'s handler returns it for one job, and each refused job is invalid or costs too much, that job is dead:
-// a retry would be refused too, and would run the accepted jobs again.
+// If a [Worker]'s handler returns it, its job is retried. But if the call accepted a job without Dedupe, which a retry
+// would run again, and each refused job is invalid or costs too much, the handler's job is dead.
 type ScheduleError struct {
 	// Entries are all jobs of the call.
 	Entries []*admitv1.EntrySpec
@@ -63,9 +63,13 @@ func (e *ScheduleError) Error() string {
 	return fmt.Sprintf("%d of %d jobs were refused%s", refused, len(e.Results), first)
 }
 
-// permanent reports whether a retry would get none of the refused jobs accepted.
+// permanent reports whether a retry would repeat an accepted job, and get none of the refused ones accepted.
 func (e *ScheduleError) permanent() bool {
-	return slices.ContainsFunc(e.Results, isRefused) && !slices.ContainsFunc(e.Results, mayBeAcceptedLater)
+	repeats := false
+	for i, job := range e.Entries {
+		repeats = repeats || (i < len(e.Results) && !isRefused(e.Results[i]) && !job.GetDedupe())
+	}
+	return repeats && slices.ContainsFunc(e.Results, isRefused) && !slices.ContainsFunc(e.Results, mayBeAcceptedLater)
 }
 
 // mayBeAcceptedLater reports whether a job was refused for anything but its own fields. That includes reasons which a

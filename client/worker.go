@@ -103,7 +103,8 @@ type Worker struct {
 // Run claims and handles due jobs until ctx ends. It then drains: it stops claiming,
 // releases unstarted claims as NOT_STARTED, and returns nil once all handlers have
 // returned and their claims are released. A non-retryable error, such as an unknown
-// pool, also ends it. If admit is unavailable, it waits up to 30 s more for the
+// pool, also ends it. A rejected credential does so only at the first poll, because a node may get a
+// rotated token later than the worker. If admit is unavailable, it waits up to 30 s more for the
 // releases that the client repeats in the background.
 //
 // A handler that still runs 5 s after its max_hold or a revocation is abandoned: it no longer
@@ -143,7 +144,7 @@ type run struct {
 
 // poll claims jobs for the free slots and starts their handlers, until ctx ends or a call fails permanently.
 func (r *run) poll(ctx context.Context) error {
-	for {
+	for authenticated := false; ; {
 		n := r.reserve(ctx)
 		if n == 0 {
 			return nil
@@ -155,9 +156,13 @@ func (r *run) poll(ctx context.Context) error {
 			r.start(ctx, batch)
 		}
 		r.free(n)
+		authenticated = authenticated || err == nil
 		switch {
 		case ctx.Err() != nil:
 			return nil
+		case authenticated && rejectsCredential(err):
+			r.log.Error("admit rejected the worker's credential, trying again", "pool", r.Pool, "error", err)
+			_ = sleep(ctx, withJitter(time.Second))
 		case err != nil && !isTransient(err):
 			return err
 		case err != nil:

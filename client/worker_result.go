@@ -28,7 +28,7 @@ func (t *task) resultOf(c *Claim, handlerErr error) (result error) {
 	case shared && outcome == admitv1.Outcome_OUTCOME_DEAD && groupsDead(result):
 		return errors.New(result.Error()) // it does not say which job is dead, so all are retried
 	case !shared && outcome == admitv1.Outcome_OUTCOME_FAILED && onlyPermanentRefusals(result):
-		return Dead{Err: fmt.Errorf("a retry would be refused too, so correct the refused jobs and redrive this one: %w", result)}
+		return Dead{Err: fmt.Errorf("a retry would repeat the accepted jobs; schedule them with Dedupe: %w", result)}
 	case outcome == admitv1.Outcome_OUTCOME_DONE:
 		_, invalid := c.namedNextRun()
 		return cmp.Or(invalid, result) // DONE without its next run would end the job

@@ -83,7 +83,13 @@ func TestAPermanentRefusalEndsOnlyItsJob(t *testing.T) {
 		return &admitv1.ScheduleResult{Status: admitv1.ScheduleResult_STATUS_ERROR, Error: &admitv1.ItemError{Reason: reason}}
 	}
 	refused := func(results ...*admitv1.ScheduleResult) error {
-		return &client.ScheduleError{Results: append(results, &admitv1.ScheduleResult{Status: admitv1.ScheduleResult_STATUS_SCHEDULED})}
+		accepted := &admitv1.ScheduleResult{Status: admitv1.ScheduleResult_STATUS_SCHEDULED}
+		return &client.ScheduleError{Entries: make([]*admitv1.EntrySpec, len(results)+1), Results: append(results, accepted)}
+	}
+	withDedupe := func(err error) error {
+		jobs := err.(*client.ScheduleError).Entries
+		jobs[len(jobs)-1] = &admitv1.EntrySpec{Dedupe: true}
+		return err
 	}
 	oversized, full := shed(admitv1.Reason_REASON_NEVER_GRANTABLE), shed(admitv1.Reason_REASON_QUEUE_FULL)
 	for _, tc := range []struct {
@@ -93,6 +99,8 @@ func TestAPermanentRefusalEndsOnlyItsJob(t *testing.T) {
 		{refused(oversized), "DEAD"},
 		{refused(rejected("INVALID_FIELD"), rejected("UNKNOWN_CATEGORY"), rejected("UNKNOWN_TENANT")), "DEAD"},
 		{fmt.Errorf("%w: %w", errors.New("fan out"), errors.Join(refused(oversized), refused(oversized))), "DEAD"},
+		{withDedupe(refused(rejected("UNKNOWN_TENANT"))), "FAILED"},
+		{&client.ScheduleError{Entries: []*admitv1.EntrySpec{{}}, Results: []*admitv1.ScheduleResult{oversized}}, "FAILED"},
 		{refused(full), "FAILED"},
 		{refused(oversized, full), "FAILED"},
 		{refused(rejected("POOL_MOVED")), "FAILED"},

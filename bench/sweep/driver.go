@@ -47,7 +47,7 @@ func drive(args []string) error {
 	case "cancel":
 		_, err = c.CancelJobs(ctx, &admitv1.CancelEntriesRequest{Pool: pool, Tenant: tenant, Group: cancelledGroup})
 	case "delete":
-		_, err = c.DeleteTenant(ctx, pool, tenant, client.DeleteOptions{})
+		_, err = c.DeleteTenant(ctx, pool, tenant, client.DeleteOptions{Wait: true})
 	case "finish", "snooze", "next-run":
 		err = work(ctx, c, feature, pool, count)
 	default:

@@ -28,7 +28,7 @@ const features = {
     await client.resumeGroup(pool, kept);
   },
   cancel: () => client.cancelJobs(pool, { tenant, group: 'cancelled' }),
-  delete: () => client.deleteTenant(pool, tenant),
+  delete: () => client.deleteTenant(pool, tenant, { wait: true }),
 };
 
 await (features[feature] ?? work)();

@@ -38,7 +38,7 @@ async def main(address: str, feature: str, pool: str, tenant: str, count: str) -
             case "cancel":
                 await client.cancel_jobs(pool, tenant=tenant, group="cancelled")
             case "delete":
-                await client.delete_tenant(pool, tenant)
+                await client.delete_tenant(pool, tenant, wait=True)
             case _:
                 await work(client, feature, pool, int(count))
 

@@ -166,7 +166,7 @@ func (l *limiter) serve(ctx context.Context, w client.Work, earlier []*admitv1.E
 }
 
 // tenantRule states the rule instead of quoting the name, which may be an API key.
-const tenantRule = ": the tenant must be 1 to 128 bytes of letters, digits and . _ : / - @ + | ="
+const tenantRule = ": the tenant must be 1 to 254 bytes of letters, digits and . _ : / - @ + | = ' & # % ! ~"
 
 func invalid(cause error, tenant bool) *rejection {
 	r := &rejection{code: codes.InvalidArgument, message: "invalid tenant, key or cost", cause: cause}

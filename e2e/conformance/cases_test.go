@@ -22,6 +22,7 @@ const (
 	oneSlot    = longLeases + "max_active: 1, "
 	twoTokens  = "buckets: [{name: provider, scope: POOL, capacity: 2, refill: 1, period: 2h, charge: COST}], "
 	manyTokens = "buckets: [{name: provider, scope: POOL, capacity: 100, refill: 100, period: 1s}], "
+	oneRun     = "buckets: [{name: quota, scope: TENANT, capacity: 1, window: MONTH}], "
 	slowRetry  = "retry: {base: 1h, max: 1h}, "
 
 	// shortTTL is for leases that a case outlasts, in seconds.
@@ -37,6 +38,7 @@ var cases = []testCase{
 	{"restore with an old member left", restoredCluster, manyTokens, survivesRestore},
 	{"two clusters in one list", splitCluster, longLeases + manyTokens + "events: {}", refusesTwoClusters},
 	{"rotated credentials", rotatingNode, longLeases + "events: {}", survivesFault},
+	{"token that a node gets late", lateTokenNode, longLeases, lateToken},
 	{"middleware fails open", singleNode, twoTokens, middlewareOutage(true)},
 	{"middleware fails closed", singleNode, twoTokens, middlewareOutage(false)},
 	{"request outlasts its lease", singleNode, oneSlot, requestInOutage},
@@ -60,6 +62,13 @@ var cases = []testCase{
 	{"grouped error", singleNode, oneSlot + manyTokens + slowRetry, groupedError},
 	{"next runs", singleNode, oneSlot + manyTokens, nextRuns},
 	{"next runs by socket", sidecarSocket, oneSlot + manyTokens, nextRuns},
+	{"returned outcomes", singleNode, oneSlot + slowRetry, returnedOutcomes},
+	{"refunded snooze", singleNode, oneSlot + oneRun, refundedSnooze},
+	{"refunded snooze by socket", sidecarSocket, oneSlot + oneRun, refundedSnooze},
+	{"refused fan-out", singleNode, oneSlot + slowRetry, refusedFanOut(false, "DEAD DEAD")},
+	{"refused fan-out with dedupe", singleNode, oneSlot + slowRetry, refusedFanOut(true, "QUEUED FAILED")},
+	{"deletion from the tenant's own job", singleNode, oneSlot, deletionFromOwnJob},
+	{"one cancel in a shared call", singleNode, sharedCalls, cancelInSharedCall},
 	{"snoozed shared call", singleNode, sharedCalls, sharedCallRunsAgain("snoozed_until")},
 	{"next run of a shared call", singleNode, sharedCalls, sharedCallRunsAgain("again")},
 	{"group of misses", singleNode, oneSlot + slowRetry, groupOfMisses},

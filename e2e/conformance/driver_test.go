@@ -25,6 +25,7 @@ type command struct {
 	FailOpen    bool   `json:"fail_open"`
 	Timeout     int    `json:"timeout,omitempty"`
 	Hold        bool   `json:"hold"`
+	Dedupe      bool   `json:"dedupe"`
 	Count       int    `json:"count,omitempty"`
 	Tenants     int    `json:"tenants,omitempty"`
 	Pool        string `json:"pool,omitempty"`

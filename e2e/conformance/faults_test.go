@@ -8,6 +8,7 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
+	"time"
 
 	"github.com/admitd/admit/client"
 	"github.com/admitd/admit/e2e/harness"
@@ -90,6 +91,44 @@ func rotatingNode(t *testing.T) deployment {
 			harness.With("--grpc-addr", node.Addr())(node)
 			issue("new")
 			launch()
+		},
+	}
+}
+
+// tokenLateBy is how long after its callers a lateTokenNode gets their new token.
+const tokenLateBy = 6 * time.Second
+
+// lateTokenNode deploys a node that checks a token. The fault gives the SDKs a new one, and the node only later.
+func lateTokenNode(t *testing.T) deployment {
+	dir := harness.Folder(t)
+	file := func(name string) string { return filepath.Join(dir, name) }
+	issue := func(tokens string) string {
+		token := admitctl(t, nil, "token", "new", "sdk", "--file", file(tokens), "--role", "admin")
+		check(t, os.WriteFile(file("token.new"), []byte(token), 0o600))
+		check(t, os.Rename(file("token.new"), file("token")))
+		return token
+	}
+	admitctl(t, nil, "certs", "init", "--dir", dir, "node=127.0.0.1")
+	first := issue("tokens")
+	node := harness.NewNode(t, dir)
+	harness.With("--tls-cert", file("node.crt"), "--tls-key", file("node.key"), "--tokens-file", file("tokens"))(node)
+	node.Launch()
+	tls := client.WithTLSFiles(file("ca.crt"), "", "")
+	node.AwaitReadyWith(hangLimit, tls)
+	return deployment{
+		node: node.Addr(), addr: node.Addr(), admin: node.Dial(tls, client.WithToken(first)),
+		env: []string{"ADMIT_CA_CERT=" + file("ca.crt"), "ADMIT_TOKEN_FILE=" + file("token")},
+		fault: func() {
+			known, err := os.ReadFile(file("tokens"))
+			check(t, err)
+			check(t, os.WriteFile(file("tokens.new"), known, 0o600))
+			issue("tokens.new")
+			delivery := time.AfterFunc(tokenLateBy, func() {
+				if err := os.Rename(file("tokens.new"), file("tokens")); err != nil {
+					t.Error(err)
+				}
+			})
+			t.Cleanup(func() { delivery.Stop() })
 		},
 	}
 }

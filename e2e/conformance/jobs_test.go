@@ -42,6 +42,65 @@ func nextRuns(f *fixture) {
 	f.expectDecision("other", "granted")
 }
 
+// An outcome or an error that a handler returns counts as if it were raised.
+func returnedOutcomes(f *fixture) {
+	f.do(command{Op: "work", ID: "worker", Concurrency: 1})
+	for outcome, want := range map[string]string{"returns_snooze": "QUEUED", "returns_error": "QUEUED FAILED"} {
+		f.do(scheduleNow(outcome), outcome+" ok", outcome+"#1 started")
+		f.finish(outcome+"#1", outcome)
+		f.expectEntry(outcome, want)
+	}
+	f.stopWorker()
+}
+
+// A snooze with a refund leaves the tenant its quota of one run, and a plain one spends it.
+func refundedSnooze(f *fixture) {
+	f.do(command{Op: "work", ID: "worker", Concurrency: 1})
+	for _, step := range [][2]string{{"refunded", "granted"}, {"snoozed", "TENANT_RATE"}} {
+		outcome := step[0]
+		f.do(scheduleNow(outcome), outcome+" ok", outcome+"#1 started")
+		f.finish(outcome+"#1", outcome)
+		f.expectEntry(outcome, "QUEUED")
+		f.expectDecision("other", step[1])
+		if e := f.entry(outcome); time.Until(e.GetDueAt().AsTime()) < 50*time.Minute {
+			f.t.Errorf("%s: got %v, want it due in an hour", outcome, e)
+		}
+	}
+	f.stopWorker()
+}
+
+// A refusal to schedule ends the handler's job only if its retry would repeat a job that was accepted.
+func refusedFanOut(dedupe bool, want string) func(*fixture) {
+	return func(f *fixture) {
+		f.schedule("job")
+		f.do(command{Op: "fan_out", ID: "worker", Concurrency: 1, Dedupe: dedupe})
+		f.expectEntry("job", want)
+		f.stopWorker()
+	}
+}
+
+// The call returns while a job of the tenant is running.
+func deletionFromOwnJob(f *fixture) {
+	f.schedule("close")
+	f.do(command{Op: "work", ID: "worker", Concurrency: 1}, "close#1 started")
+	f.do(command{Op: "delete", ID: "deletion"}, "deletion ok")
+	f.finish("close#1", "done")
+	f.stopWorker()
+}
+
+// A running worker outlasts a node that rejects its token for a while, and its finished job does not run again.
+func lateToken(f *fixture) {
+	f.schedule("job")
+	f.do(command{Op: "work", ID: "worker", Concurrency: 2}, "job#1 started")
+	f.injectFault()
+	time.Sleep(tokenLateBy / 2)
+	f.finish("job#1", "done")
+	f.expectEntry("job", "gone")
+	f.do(scheduleNow("next"), "next ok", "next#1 started")
+	f.finish("next#1", "done")
+	f.stopWorker()
+}
+
 // A bulk call fails if any job is refused, and its error has every result.
 func refusedJobs(f *fixture) {
 	f.do(command{Op: "bulk", ID: "k", Count: 2}, "k ok")

@@ -63,6 +63,17 @@ func sharedCall(f *fixture) {
 	f.expectFinished("acme:DEAD globex:DONE initech:DEAD")
 }
 
+// A cancel of one job neither interrupts the handler nor changes the others' results.
+func cancelInSharedCall(f *fixture) {
+	f.startSharedCall()
+	_, err := f.admin.DueWork().Unschedule(f.t.Context(), &admitv1.UnscheduleRequest{Pool: f.pool, Tenant: "initech", Key: "welcome"})
+	check(f.t, err)
+	f.do(command{Op: "stop"}, "stopping")
+	time.Sleep(shortTTL * time.Second / 2) // until a renewal has told the worker
+	f.finish(welcomeCall, "done", "worker ok")
+	f.expectFinished("acme:DEAD globex:DONE initech:CANCELLED")
+}
+
 // A 429 for a shared call spends no attempt of the jobs that have no result of their own.
 func throttledSharedCall(f *fixture) {
 	f.startSharedCall()

@@ -64,6 +64,13 @@ def fails(self, how, times=1):
         os.kill(os.getpid(), signal.SIGKILL)
     if how == "hang":
         time.sleep(60)
+    if how == "returns a snooze":
+        return admit.Snooze(0.1, refund=True)
+    if how == "refused":
+        queue.enqueue("acme", echo.s(1), category="typo")
+    if how == "outage":
+        with admit.Client("127.0.0.1:1", retry_for=0) as unreachable:
+            unreachable.take("jobs", "acme", wait=0)
     raise {
         "error": OSError("try again"),
         "throttled": admit.Throttled(0.1),
@@ -94,9 +101,12 @@ def fails_after_a_retry(self, countdown=0, expires=None):
 
 @task(autoretry_for=(Exception,), dont_autoretry_for=(KeyError,), max_retries=6, default_retry_delay=0)
 def auto(self, how):
-    ran(self)
-    if how == "fans out":
+    if ran(self) > 7:
+        return "sent"
+    if how == "refused job":
         queue.enqueue("acme", echo.s(1), category="typo")
+    if how == "fans out":
+        queue.enqueue_many([{"tenant": "acme", "signature": echo.s(1), "category": name} for name in ("", "typo")])
     raise {
         "error": OSError(),
         "dead": admit.Dead(),

@@ -19,6 +19,7 @@ ZONE = timezone(timedelta(hours=9))  # not UTC, so that a dropped offset shows
 SESSION = not os.environ.get("DRIVER_UNARY")
 MAX_THREADS = 1500
 NEXT_RUN = datetime(2100, 1, 1, 9, tzinfo=ZONE)
+RETURNED = {"returns_snooze": admit.Snooze(3600), "returns_error": OSError()}
 outcomes, permits = {}, {}
 stop = threading.Event()
 
@@ -86,6 +87,12 @@ def call(client, command, job):
             return client.schedule_many(POOL, [{"tenant": "acme", "key": key} for key in keys])
         case "run_now":
             return client.run_now(POOL, "acme", command["id"])
+        case "delete":
+            return client.delete_tenant(POOL, "acme")
+        case "fan_out":
+            good = {"tenant": "globex", "key": command["id"], "due_in": 3600, "dedupe": command["dedupe"]}
+            jobs = [good, {"tenant": "globex", "key": "bad", "category": "typo"}]
+            return client.work(POOL, lambda _: client.schedule_many(POOL, jobs), stop=stop)
         case "work":
             return client.work(POOL, handle, command["concurrency"], ttl=ttl, stop=stop)
         case "batch":
@@ -106,12 +113,13 @@ def finished(name, held):
     if outcome == "nothing":
         raise ExceptionGroup("the polls found nothing", [admit.NothingFound(), admit.NothingFound()])
     snoozes = {"snoozed": admit.Snooze(3600), "snoozed_until": admit.Snooze(until=NEXT_RUN)}
+    snoozes["refunded"] = admit.Snooze(3600, refund=True)
     if error := {"failed": Failed(), "throttled": admit.Throttled(600), **snoozes}.get(outcome):
         raise error
     if outcome == "again":
         for claim in held:
             claim.set_next_run(NEXT_RUN)
-    return outcome in ("done", "again")
+    return outcome in ("done", "again", *RETURNED)
 
 
 async def async_job(name, *held):
@@ -121,6 +129,7 @@ async def async_job(name, *held):
             await asyncio.sleep(0.02)
         except asyncio.CancelledError:
             emit(name, "interrupted")
+    return RETURNED.get(outcomes[name])
 
 
 class Web:
@@ -187,9 +196,17 @@ def main_sync():
         interrupted = False
         while not finished(name, held):
             time.sleep(0.02)
-            if held and held[0].lost.is_set() and not interrupted:
+            try:
+                for permit in held:
+                    if permit._batch:  # a lone job's check would leave it unfinished
+                        permit.check()
+                stopped = bool(held) and held[0].lost.is_set()
+            except admit.LeaseLost:
+                stopped = True
+            if stopped and not interrupted:
                 interrupted = True
                 emit(name, "interrupted")
+        return RETURNED.get(outcomes[name])
 
     def hold(scope):
         with scope:

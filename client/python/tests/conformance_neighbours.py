@@ -25,7 +25,10 @@ def begin(job: admit.Claim) -> str:
 
 def waits(job: admit.Claim, action: str) -> bool:
     if action in ("skip", "stop"):
-        job.check()
+        if action == "stop":
+            job.check()
+        if job.lost.is_set():
+            raise InterruptedError
         return True
     return action == "hang" and not Path(DIRECTORY, job.key).exists()
 
@@ -51,9 +54,6 @@ def own_result(job: admit.Claim) -> Iterator[None]:
         raise
     except Exception as error:
         job.fail(error)
-    except admit.LeaseLost:
-        if not job.key.startswith("skip"):
-            raise
 
 
 def work(client: admit.Client) -> None:

@@ -6,7 +6,7 @@ from typing import Any
 
 import celery
 import pytest
-from celery.exceptions import TaskRevokedError
+from celery.exceptions import TaskRevokedError, TimeLimitExceeded
 from programs import entries, failure_codes, run, until
 from test_celery_signals import assert_failed_once
 from test_celery_signals import site as site
@@ -26,7 +26,8 @@ def node(start_node: Any, tmp_path: Path) -> Any:
 @pytest.mark.usefixtures("short_ttl")
 def test_celery_decides_about_errors_and_admit_about_crashes(site: Any) -> None:
     site.start()
-    retried = [site.enqueue(site.fails.s(how)) for how in ("crash", "requeue", "snooze", "throttled")]
+    ways = "crash", "requeue", "snooze", "throttled", "returns a snooze", "refused", "outage"
+    retried = [site.enqueue(site.fails.s(how)) for how in ways]
     # Each job, what its caller gets, and how often it runs.
     final = {
         site.enqueue(site.fails.s("error")): (OSError, 1),
@@ -39,6 +40,23 @@ def test_celery_decides_about_errors_and_admit_about_crashes(site: Any) -> None:
     assert [(site.outcome(key), site.runs(key)) for key in final] == list(final.values())
     assert_failed_once(site, final)
     assert list(map(failure_codes("jobs").get, final)) == ["OSError"] * 4 + ["KeyError"]
+
+
+@pytest.mark.usefixtures("short_ttl")
+def test_a_time_limit_is_an_error_of_the_task(site: Any) -> None:
+    site.start()
+    key = site.enqueue(site.fails.s("hang"))
+    assert site.outcome(key) is TimeLimitExceeded
+    until(lambda: key in entries("dead", "jobs"))
+    assert site.runs(key) == 1
+    run("admitctl", "dead", "redrive", "jobs", "--key-prefix", key)
+    until(lambda: site.runs(key) == 2)
+
+
+def test_a_refusal_spends_none_of_celerys_retries(site: Any) -> None:
+    site.start()
+    key = site.enqueue(site.auto.s("refused job"))
+    assert (site.outcome(key), site.runs(key)) == ("sent", 8)
 
 
 def test_an_error_after_a_request_to_stop_is_retried(site: Any) -> None:

@@ -88,7 +88,7 @@ def test_only_the_last_attempt_is_a_failure(site, short_ttl):
         site.enqueue(site.auto.s("dead")): (admit.Dead, 1),
         site.enqueue(site.auto.s("excluded")): (KeyError, 1),
         site.enqueue(site.auto.s("grouped")): (admit.Dead, 1),
-        site.enqueue(site.auto.s("fans out")): (admit.RpcError, 1),
+        site.enqueue(site.auto.s("fans out")): (admit.ScheduleError, 1),
         refused: (PermissionError, 0),
     }
     ignored, nothing = site.enqueue(site.fails.s("ignore")), site.enqueue(site.fails.s("nothing"))

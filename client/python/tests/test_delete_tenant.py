@@ -20,8 +20,8 @@ def test_delete_tenant(client):
         admit.TenantData("api", {"overrides": 1}, 0, False),
         admit.TenantData("jobs", counted[1].rows | {"jobs": 1}, 0, False),
     ]
-    assert client.delete_tenant("jobs", 42) == counted[1:]
-    assert client.delete_tenant("*", 42) == counted[:1]
+    assert client.delete_tenant("jobs", 42, wait=True) == counted[1:]
+    assert client.delete_tenant("*", 42, wait=True) == counted[:1]
     assert client.delete_tenant("*", 42, dry_run=True) == []
     assert client.quota("api", 42).plan == "free"
     with pytest.raises(TypeError, match="pool"):
@@ -46,7 +46,7 @@ def test_running_work_is_asked_to_stop(node):
 
             running = asyncio.create_task(work())
             await started.wait()
-            (held,) = await client.delete_tenant("api", "acme")
+            (held,) = await client.delete_tenant("api", "acme", wait=True)
             assert (held.running, stopped) == (1, [True])
             await running
             assert await client.delete_tenant("api", "acme", dry_run=True) == []

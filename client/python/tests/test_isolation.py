@@ -3,6 +3,7 @@
 import asyncio
 import copy
 import multiprocessing
+import sys
 import threading
 from collections.abc import Callable
 from concurrent.futures import ThreadPoolExecutor
@@ -14,7 +15,7 @@ from concurrency import in_event_loop
 from fake_cluster import FakeCluster
 
 import admit
-from admit._schedule import _result
+from admit._schedule import _result, all_accepted
 from admit.testing import make_claim, shed_error
 from admit.v1 import permit_pb2 as pb
 from admit.v1.admission_service_pb2 import ReleaseRequest
@@ -93,37 +94,30 @@ def in_task_group(job: admit.Claim) -> None:
         pool.submit(asyncio.run, main()).result()
 
 
-def with_an_error(job: admit.Claim) -> None:
-    try:
-        job.check()
-    except admit.LeaseLost as lost:
-        raise BaseExceptionGroup("sending failed", [lost, OSError()]) from None
+@pytest.mark.parametrize("in_block", [False, True])
+def test_one_jobs_stop_ends_no_batch(fake_cluster: FakeCluster, in_block: bool) -> None:
+    sent = []
+
+    def handler(batch: list[admit.Claim]) -> None:
+        batch[1]._ask_to_stop("MAX_HOLD")
+        for job in batch:
+            job.check()
+            if job.lost.is_set():
+                job.fail(admit.LeaseLost())
+            else:
+                sent.append(job.key)
+
+    fake_cluster.due = list("abc")
+    assert (releases(fake_cluster, handler, in_block), sent) == ("a:DONE b:MAX_HOLD c:DONE", ["a", "c"])
 
 
 @pytest.mark.parametrize(
-    ("step", "other"),
+    "step",
     [
-        (skip, "DONE"),
-        (fail, "DONE"),
-        (in_forgotten_thread, "DONE"),
-        (in_queue_consumer, "DONE"),
-        (catch_errors, "CANCELLED"),
-        (in_thread_pool, "CANCELLED"),
-        (in_multiprocessing_thread, "CANCELLED"),
-        (in_task_group, "CANCELLED"),
-        (with_an_error, "FAILED"),
+        *(skip, fail, catch_errors),
+        *(in_thread_pool, in_multiprocessing_thread, in_forgotten_thread, in_queue_consumer, in_task_group),
     ],
 )
-def test_one_job_of_a_batch_is_stopped(fake_cluster: FakeCluster, step: Step, other: str) -> None:
-    def handler(batch: list[admit.Claim]) -> None:
-        batch[0]._ask_to_stop("MAX_HOLD")
-        for job in batch:
-            step(job)
-
-    assert releases(fake_cluster, handler) == f"a:MAX_HOLD b:{other}"
-
-
-@pytest.mark.parametrize("step", [skip, fail, in_forgotten_thread, catch_errors])
 def test_a_deploy_loses_no_job(fake_cluster: FakeCluster, step: Step) -> None:
     def handler(batch: list[admit.Claim]) -> None:
         for job in batch:
@@ -135,17 +129,9 @@ def test_a_deploy_loses_no_job(fake_cluster: FakeCluster, step: Step) -> None:
 
 
 @pytest.mark.parametrize("in_block", [False, True])
-@pytest.mark.parametrize(
-    ("reason", "stopped", "expected"),
-    [
-        ("DRAINED", "abcde", "b:SHUTDOWN c:SHUTDOWN"),
-        ("CANCELLED", "b", "b:CANCELLED c:CANCELLED"),
-        ("MAX_HOLD", "b", "b:MAX_HOLD c:CANCELLED"),
-        ("MAX_HOLD", "abcde", "b:MAX_HOLD c:CANCELLED"),
-    ],
-)
+@pytest.mark.parametrize(("reason", "released"), [("DRAINED", "SHUTDOWN"), ("MAX_HOLD", "MAX_HOLD")])
 def test_a_check_caught_outside_the_loop_loses_no_job(
-    fake_cluster: FakeCluster, reason: str, stopped: str, expected: str, in_block: bool
+    fake_cluster: FakeCluster, reason: str, released: str, in_block: bool
 ) -> None:
     def handler(batch: list[admit.Claim]) -> None:
         batch[3].set_done()
@@ -154,39 +140,44 @@ def test_a_check_caught_outside_the_loop_loses_no_job(
             for job in batch:
                 job.check()
                 for each in batch:
-                    if each.key in stopped:
-                        each._ask_to_stop(reason)
+                    each._ask_to_stop(reason)
 
     fake_cluster.due = list("abcde")
-    assert releases(fake_cluster, handler, in_block) == f"a:DONE {expected} d:DONE e:DEAD"
+    assert releases(fake_cluster, handler, in_block) == f"a:{released} b:{released} c:{released} d:DONE e:DEAD"
 
 
-def test_a_handler_that_gives_the_stopped_job_a_result_completes_the_others(fake_cluster: FakeCluster) -> None:
+@pytest.mark.parametrize(("stopped", "expected"), [(1, "a:DONE b:DONE"), (2, "a:MAX_HOLD b:MAX_HOLD")])
+def test_a_batch_can_be_checked_in_another_process(fake_cluster: FakeCluster, stopped: int, expected: str) -> None:
     def handler(batch: list[admit.Claim]) -> None:
-        batch[0]._ask_to_stop("MAX_HOLD")
-        fail(batch[0])
-
-    assert releases(fake_cluster, handler) == "a:MAX_HOLD b:DONE"
-
-
-def test_a_check_in_another_process_spends_only_its_jobs_attempt(fake_cluster: FakeCluster) -> None:
-    def handler(batch: list[admit.Claim]) -> None:
-        stale = copy.copy(batch[0])
-        stale._hold_ends = 0  # only the other process sees that max_hold has passed
-        with multiprocessing.get_context("spawn").Pool(1) as pool:
-            pool.apply_async(stale.check).get(timeout=30)
-
-    assert releases(fake_cluster, handler) == "a:FAILED b:CANCELLED"
-
-
-def test_a_stopped_job_can_be_checked_in_another_process(fake_cluster: FakeCluster) -> None:
-    def handler(batch: list[admit.Claim]) -> None:
-        batch[0]._ask_to_stop("MAX_HOLD")
+        for job in batch[:stopped]:
+            job._ask_to_stop("MAX_HOLD")
         assert copy.copy(batch[0]).lost.is_set()
         with multiprocessing.get_context("spawn").Pool(1) as pool:
             pool.map_async(admit.Claim.check, batch).get(timeout=30)
 
-    assert releases(fake_cluster, handler) == "a:MAX_HOLD b:CANCELLED"
+    assert releases(fake_cluster, handler) == expected
+
+
+@pytest.mark.parametrize(
+    ("result", "outcome"),
+    [(admit.Snooze(1), "SNOOZED"), (admit.Dead, "DEAD"), (OSError(), "FAILED"), ("sent", "DONE")],
+)
+def test_a_returned_error_is_a_raised_one(fake_cluster: FakeCluster, result: object, outcome: str) -> None:
+    assert releases(fake_cluster, lambda _: result) == f"a:{outcome} b:{outcome}"
+
+
+def test_exit_fails_only_its_jobs(fake_cluster: FakeCluster) -> None:
+    assert releases(fake_cluster, lambda _: sys.exit(2)) == "a:FAILED b:FAILED"
+
+
+@pytest.mark.parametrize(("other", "outcome"), [(admit.Snooze(9, refund=True), "NOT_STARTED"), (admit.Snooze(9), "SNOOZED")])
+def test_a_group_is_refunded_only_if_no_part_used_anything(
+    fake_cluster: FakeCluster, other: admit.Snooze, outcome: str
+) -> None:
+    def handler(batch: list[admit.Claim]) -> None:
+        batch[0].fail(ExceptionGroup("polls", [admit.Snooze(1, refund=True), other]))
+
+    assert releases(fake_cluster, handler) == f"a:{outcome} b:DONE"
 
 
 def test_a_batch_that_reaches_its_max_hold_spends_every_attempt(fake_cluster: FakeCluster) -> None:
@@ -239,8 +230,10 @@ def refusal(**fields: object) -> admit.AdmitError:
     return error
 
 
-def bulk(*errors: admit.AdmitError) -> admit.ScheduleError:
-    return admit.ScheduleError(["key"] * (len(errors) + 1), ["SCHEDULED", *errors])
+def bulk(*errors: admit.AdmitError, dedupe: bool = False) -> admit.ScheduleError:
+    with pytest.raises(admit.ScheduleError) as raised:
+        all_accepted([{"dedupe": dedupe}, *({} for _ in errors)], ["SCHEDULED", *errors])
+    return raised.value
 
 
 OVERSIZED = refusal(status="STATUS_SHED", reason="REASON_NEVER_GRANTABLE")
@@ -254,13 +247,15 @@ FULL = refusal(status="STATUS_SHED", reason="REASON_QUEUE_FULL")
 @pytest.mark.parametrize(
     ("error", "outcome"),
     [
-        (OVERSIZED, "DEAD"),
+        (bulk(OVERSIZED), "DEAD"),
         (bulk(*INVALID), "DEAD"),
-        (ExceptionGroup("fan out", [bulk(OVERSIZED), OVERSIZED]), "DEAD"),
+        (ExceptionGroup("fan out", [bulk(OVERSIZED), bulk(OVERSIZED)]), "DEAD"),
+        (OVERSIZED, "FAILED"),
+        (bulk(*INVALID, dedupe=True), "FAILED"),
         (FULL, "FAILED"),
         (bulk(OVERSIZED, FULL), "FAILED"),
         (bulk(MOVED), "FAILED"),
-        (ExceptionGroup("fan out", [OVERSIZED, OSError()]), "FAILED"),
+        (ExceptionGroup("fan out", [bulk(OVERSIZED), OSError()]), "FAILED"),
         (shed_error("NEVER_GRANTABLE"), "FAILED"),  # of a permit
     ],
 )
@@ -272,14 +267,14 @@ def test_a_permanent_refusal_ends_only_its_job(fake_cluster: FakeCluster, error:
     assert releases(fake_cluster, handler) == f"a:{outcome} b:FAILED"
 
 
-def test_a_refused_single_call_is_explained(client: admit.Client, caplog: pytest.LogCaptureFixture) -> None:
+def test_a_refusal_that_ends_a_job_is_explained(client: admit.Client, caplog: pytest.LogCaptureFixture) -> None:
     stop = threading.Event()
 
     def handler(_: admit.Claim) -> None:
         stop.set()
-        client.schedule("jobs", "globex", "invoice", category="typo")
+        client.schedule_many("jobs", [{"tenant": "a", "key": "ok"}, {"tenant": "b", "key": "bad", "category": "typo"}])
 
     client.schedule("jobs", "acme", "fan-out")
     client.work("jobs", handler, stop=stop)
     assert client.job("jobs", "acme", "fan-out").state == "DEAD"
-    assert "'fan-out' of tenant 'acme' is dead, because a retry would be refused too" in caplog.text
+    assert "'fan-out' of tenant 'acme' is dead, because a retry would repeat the accepted jobs" in caplog.text

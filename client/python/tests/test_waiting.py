@@ -267,7 +267,7 @@ async def test_middleware_explains_an_invalid_tenant(node: Process, caplog: pyte
         middleware = AdmitMiddleware(
             None, client=client, pool="open", tenant=lambda s: s["tenant"], request_options=lambda s: s["options"]
         )
-        rule = b"Bad Request: the tenant must be 1 to 128 bytes of letters, digits and . _ : / - @ + | =\n"
+        rule = b"Bad Request: the tenant must be 1 to 254 bytes of letters, digits and . _ : / - @ + | = ' & # % ! ~\n"
         assert [await body(tenant) for tenant in ("a b", "x" * 2000)] == [rule] * 2
         assert await body("acme", "k" * 500) == b"Bad Request\n"
     assert ["tenant" in record.message for record in caplog.records if record.name == "admit"] == [True, True]

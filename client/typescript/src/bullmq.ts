@@ -55,7 +55,7 @@ export class FairQueue {
     const prepared = jobs.map(({ name, data, opts }) => this.prepare(name, data, opts));
     const { results, failure } = await sendInParts(prepared, (part) => this.jobs.add(part));
     const keys = prepared.map(({ entry }) => entry.key);
-    if (results.some(rejected)) throw new AddBulkError(keys, results, failure);
+    if (results.some(rejected)) throw new AddBulkError(keys, results, failure).of(prepared.map(({ entry }) => entry));
     return keys;
   }
 

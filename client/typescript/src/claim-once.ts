@@ -4,7 +4,7 @@ import { type Claim, leasesOf, processName, receiveClaims } from './claim';
 import { NothingFound } from './errors';
 import type { Shedding } from './generated';
 import type { Keeper } from './keeper';
-import { decidingError } from './outcome';
+import { decidingError, unlessError } from './outcome';
 import { batchRules, type WorkOptions } from './work-options';
 
 export interface ClaimOptions extends Pick<WorkOptions, 'lanes' | 'categories' | 'tenant' | 'ttlMs' | 'maxHoldMs' | 'workerId'> {
@@ -39,7 +39,7 @@ export async function claimOnce(keeper: Keeper, pool: string, options: ClaimOpti
   try {
     await keeper.hold(leasesOf(usable), async () => {
       try {
-        await work({ claims: usable.map(({ claim }) => claim), shedding: shedding! });
+        unlessError(await work({ claims: usable.map(({ claim }) => claim), shedding: shedding! }));
       } catch (error) {
         // As an outcome it would complete the jobs that the callback never reached.
         if (decidingError(error) instanceof NothingFound) throw new TypeError('NothingFound left a claim callback; pass it to failClaim for one job', { cause: error });

@@ -20,8 +20,9 @@ export interface Claim extends Permit {
   readonly cost: number;
   readonly costs: Record<string, number>;
   /**
-   * Keeps the job after this run, and makes it due again at `time` with fresh attempts. A past time means now. A recurring job counts
-   * its later times from it. It applies only if the job ends as DONE, and the last call wins. For a job that is not done, throw Snooze.
+   * Keeps the job after this run, and makes it due again at `time` with fresh attempts. A past time runs it at once, with that `dueAt`.
+   * A recurring job counts its later times from it. It applies only if the job ends as DONE, and the last call wins. For a job that is
+   * not done, throw Snooze.
    */
   setNextRun(time: Date): void;
 }
@@ -50,7 +51,7 @@ export const leasesOf = (batch: Batch) => batch.map(({ lease }) => lease);
 export function reportFailure(keeper: Keeper, { key, attempt }: Pick<Claim, 'key' | 'attempt'>, error: unknown, jobs = 1): void {
   const { outcome } = outcomeOf(error, jobs);
   if (outcome === 'DEAD' && refusedPermanently(error)) {
-    keeper.report(`"${key}" is dead, because a retry would be refused too; correct the refused jobs and redrive it`, error);
+    keeper.report(`"${key}" is dead, because a retry would repeat the accepted jobs; schedule them with dedupe`, error);
   } else if (outcome === 'FAILED' || outcome === 'DEAD') {
     keeper.report(`attempt ${attempt} of "${key}" failed`, error);
   }

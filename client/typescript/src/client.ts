@@ -98,7 +98,7 @@ export class Client {
     const jobs = (many ? entries : [entries]).map(withTenantName<Entry>);
     const { results, shedding, failure } = await schedule(this.keeper.cluster, pool, jobs);
     if (!many && results[0].status === 'SHED') throw new ShedError(results[0], shedding);
-    if (results.some(rejected)) throw new ScheduleError(results, jobs.map(({ key }) => key), failure);
+    if (results.some(rejected)) throw new ScheduleError(results, jobs.map(({ key }) => key), failure).of(jobs);
     return many ? results : results[0];
   }
 
@@ -178,7 +178,7 @@ export class Client {
 
   /**
    * Deletes all that a pool holds of a tenant, and returns what it held. The pool '*' means every pool. Running work is asked to stop, and
-   * the call resolves once that has ended and the deletion is finished. Needs the admin role.
+   * the cluster then finishes the deletion. Needs the admin role.
    */
   deleteTenant(pool: string, tenant: TenantId, options: DeleteTenantOptions = {}): Promise<TenantData[]> {
     return deleteTenant(this.keeper.cluster, pool, tenant, options);

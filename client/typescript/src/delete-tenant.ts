@@ -9,7 +9,7 @@ export interface DeleteTenantOptions {
   deleteUsage?: boolean;
   /** Only count the rows. */
   dryRun?: boolean;
-  /** Whether to wait until the deletion is finished. Default: true. */
+  /** Waits until the deletion is finished. Never set it in one of the tenant's own jobs or requests, whose end it waits for. */
   wait?: boolean;
 }
 
@@ -28,7 +28,7 @@ export async function deleteTenant(cluster: Cluster, pool: string, tenant: Tenan
   check('pool', pool, is.string);
   check('tenant', tenant, tenantId);
   checkOptions(options, { deleteUsage: is.boolean, dryRun: is.boolean, wait: is.boolean });
-  const { deleteUsage, dryRun, wait = true } = options;
+  const { deleteUsage, dryRun, wait } = options;
   const request = { pool: pool === '*' ? '' : pool, allPools: pool === '*', tenant: String(tenant), deleteUsage };
   const [first] = await cluster.call('DeleteTenant', { ...request, dryRun }).catch((error: unknown) => {
     if (!(error instanceof RpcError && error.code === 'UNIMPLEMENTED')) throw error;

@@ -26,6 +26,11 @@ export class RpcError extends AdmitError {
       ['UNAVAILABLE', 'DEADLINE_EXCEEDED', 'ABORTED', 'CANCELLED'].includes(this.code) ||
       (this.code === 'INTERNAL' && !this.reason); // grpc-js reports a reset stream this way
   }
+
+  /** @internal Whether a release is sent again after this error. A node may get a rotated token later than its callers. */
+  get keepsRelease(): boolean {
+    return this.transient || this.code === 'UNAUTHENTICATED';
+  }
 }
 
 /** Events were dropped before they were read. To accept the loss, continue with `fromStart`. */
@@ -55,8 +60,8 @@ export class ShedError extends AdmitError {
   readonly maxGrantable?: number;
   /** @internal */
   declare readonly denial?: Denial;
-  /** @internal Set if it refuses a job that costs too much. */
-  declare readonly permanent?: boolean;
+  /** @internal Set if it refuses to schedule a job. */
+  declare readonly refusesJob?: boolean;
 
   constructor({ reason = 'UNSPECIFIED', blocking = [], ...shed }: Partial<Shed>, readonly shedding?: Shedding) {
     super(`not admitted: ${reason}${blocking.length ? ` (${blocking.map((limit) => limit.name).join(', ')})` : ''}`);
@@ -67,13 +72,13 @@ export class ShedError extends AdmitError {
     this.limits = blocking;
     this.maxGrantable = shed.maxGrantable;
     if (shed.denial) this.denial = shed.denial;
-    if ('status' in shed && reason === 'NEVER_GRANTABLE') this.permanent = true;
+    if ('status' in shed) this.refusesJob = true;
   }
 }
 
 export const rejected = ({ status }: ScheduleResult) => status === 'SHED' || status === 'ERROR';
 
-/** Whether a job was refused for its own fields, so that scheduling it again cannot help. */
+/** Whether a job was refused for its own fields, so that scheduling it again is unlikely to help. */
 const invalid = ({ reason, error }: ScheduleResult) =>
   reason === 'NEVER_GRANTABLE' || ['INVALID_FIELD', 'UNKNOWN_CATEGORY', 'UNKNOWN_TENANT'].includes(error?.reason ?? '');
 
@@ -81,19 +86,28 @@ const invalid = ({ reason, error }: ScheduleResult) =>
  * Some jobs were refused and the others were scheduled. `results` and `keys` are in job order. If one of several calls failed,
  * its error is the `cause`, and its jobs and the later ones have the status ERROR.
  *
- * If it leaves a job's handler, and each refused job is invalid or costs too much, that job is dead: a retry would be refused too,
- * and would run the accepted jobs again.
+ * If it leaves a job's handler, that job is retried. But if the call accepted a job without `dedupe`, which a retry would run
+ * again, and each refused job is invalid or costs too much, the handler's job is dead.
  */
 export class ScheduleError extends AdmitError {
+  /** @internal Set if a job without dedupe was accepted. */
+  declare repeats?: boolean;
+
   constructor(readonly results: ScheduleResult[], readonly keys: string[] = [], options?: { cause?: unknown }) {
     const first = results.findIndex(rejected);
     const why = results[first].error?.message ?? results[first].reason;
     super(`${results.filter(rejected).length} of ${results.length} jobs were refused; the first is ${JSON.stringify(keys[first] ?? first)}: ${why}`, options);
   }
 
+  /** @internal Notes the jobs of the call. */
+  of(jobs: { dedupe?: boolean }[]): this {
+    this.repeats = jobs.some(({ dedupe }, i) => !dedupe && !rejected(this.results[i]));
+    return this;
+  }
+
   /** @internal */
   get permanent(): boolean {
-    return this.results.filter(rejected).every(invalid);
+    return !!this.repeats && this.results.filter(rejected).every(invalid);
   }
 }
 
@@ -143,19 +157,22 @@ export class Throttled extends AdmitError {
 
 /**
  * Throw this when a job is not ready yet. It runs again after `delayMs`, or at `until`. It spends no attempt, and nothing is paused.
+ * The run is charged like any other. Pass `refund: true` if it used nothing, such as a call to the provider.
  * For a job that is done and should run again, call `claim.setNextRun`.
  */
 export class Snooze extends AdmitError {
   readonly delayMs?: number;
   readonly until?: Date;
+  readonly refund: boolean;
 
   /** @param when A delay of at most 366 days, or a time. A past time means now. */
-  constructor(when: { delayMs: number; until?: undefined } | { until: Date; delayMs?: undefined }) {
+  constructor(when: ({ delayMs: number; until?: undefined } | { until: Date; delayMs?: undefined }) & { refund?: boolean }) {
     super('the job is not ready yet');
-    checkOptions(when, { delayMs: is.delay, until: is.nextRun });
+    checkOptions(when, { delayMs: is.delay, until: is.nextRun, refund: is.boolean });
     if ((when.delayMs === undefined) === (when.until === undefined)) throw new TypeError('set exactly one of delayMs and until');
     this.delayMs = when.delayMs;
     this.until = when.until && new Date(when.until);
+    this.refund = when.refund ?? false;
   }
 }
 

@@ -7,7 +7,7 @@ import type { LeaseResult, ReleaseRequest, ReleaseResponse } from './generated';
 import { LateCosts } from './late-costs';
 import type { Lease, Outcome } from './lease';
 import { List } from './list';
-import { finalOutcome, sharedOutcome } from './outcome';
+import { finalOutcome, sharedOutcome, unlessError } from './outcome';
 import { Retries } from './retries';
 import { now } from './time';
 
@@ -55,7 +55,7 @@ export class Keeper {
     for (const lease of leases) if (!lease.spent) this.track(lease, lease.renewInMs);
     let value;
     try {
-      value = await work();
+      value = unlessError(await work());
     } catch (error) {
       // Node's own APIs wrap the signal's reason in an AbortError.
       const stopped = leases.find((lease) => lease.stopped)?.stopped;
@@ -98,7 +98,7 @@ export class Keeper {
       if (response.result === 'LEASE_LOST') lease.lose(new LeaseLost(false, response.lossReason));
       return response.result;
     } catch (error) {
-      const retried = error instanceof RpcError && error.transient && this.releaseLater(lease, request);
+      const retried = error instanceof RpcError && error.keepsRelease && this.releaseLater(lease, request, error);
       if (!this.cluster.closed) this.report(`releasing a permit failed; it will ${retried ? 'be retried' : 'expire'}`, error);
       return lease.lost ? 'LEASE_LOST' : undefined;
     }
@@ -109,12 +109,13 @@ export class Keeper {
     lease.released = { at: now(), outcome: { outcome: 'DONE' }, lateCosts: this.lateCosts };
   }
 
-  private releaseLater(lease: Lease, request: Partial<ReleaseRequest>): boolean {
+  private releaseLater(lease: Lease, request: Partial<ReleaseRequest>, { transient }: RpcError): boolean {
+    const keepForMs = transient ? undefined : lease.ttlMs; // with a rejected credential, renewals fail too
     return this.retries.add(async () => {
       const response = await this.send(lease, request, 'later');
       this.lateCosts.check(lease, request, response);
       if (response.result === 'RELEASED' || response.result === 'ALREADY_RELEASED') lease.onLateRelease?.();
-    }, { together: lease.claimed });
+    }, { together: lease.claimed, keepForMs });
   }
 
   /** Sends a release. A 'later' release makes a single attempt, because `retries` repeats it. */

@@ -1,5 +1,5 @@
 // The outcome that a release reports. docs/reference/permits.md has the rules.
-import { AdmitError, Dead, NothingFound, NotStarted, ScheduleError, ShedError, Snooze, Throttled } from './errors';
+import { AdmitError, Dead, LeaseLost, NothingFound, NotStarted, RpcError, ScheduleError, ShedError, Snooze, Throttled } from './errors';
 import { typeName } from './failure';
 import type { Lease, Outcome } from './lease';
 
@@ -32,12 +32,27 @@ export function decidingError(error: unknown): unknown {
 function earliestSnooze(errors: unknown[]): Snooze | undefined {
   const now = Date.now();
   const end = ({ until, delayMs = 0 }: Snooze) => until?.getTime() ?? now + delayMs;
-  return errors.filter((error) => error instanceof Snooze).sort((a, b) => end(a) - end(b))[0];
+  const [first] = errors.filter((error) => error instanceof Snooze).sort((a, b) => end(a) - end(b));
+  const usedNothing = errors.every((error) => error instanceof Snooze && error.refund);
+  return first?.refund && !usedNothing ? new Snooze(first.until ? { until: first.until } : { delayMs: first.delayMs! }) : first;
 }
 
-/** Whether the error consists of refusals to schedule that no retry can cure. */
+/** Whether the error consists of refusals to schedule that a retry would meet again, after repeating other jobs. */
 export function refusedPermanently(error: unknown): boolean {
-  return membersOf(error).every((member) => (member instanceof ScheduleError || member instanceof ShedError) && member.permanent);
+  return membersOf(error).every((member) => member instanceof ScheduleError && member.permanent);
+}
+
+/** Whether the error consists of outages of admit and refusals to schedule, and a retry would repeat no job. */
+export function causedByAdmit(error: unknown): boolean {
+  return membersOf(error).every((member) =>
+    (member instanceof RpcError && member.transient) || (member instanceof LeaseLost && member.reason === 'EXPIRED') ||
+    (member instanceof ShedError && member.refusesJob) || (member instanceof ScheduleError && !member.repeats));
+}
+
+/** Throws the result of some work if it is an error, which would otherwise count as DONE. */
+export function unlessError<T>(result: T): T {
+  if (result instanceof Error) throw result;
+  return result;
 }
 
 /**
@@ -50,7 +65,7 @@ export function outcomeOf(thrown: unknown, jobs = 0): Outcome {
   const failureCode = typeName(error);
   if (error instanceof Throttled) return { outcome: 'THROTTLED', retryAfterMs: error.retryAfterMs, bucket: error.bucket, failureCode };
   if (error instanceof NotStarted) return { outcome: 'NOT_STARTED', failureCode };
-  if (error instanceof Snooze) return { outcome: 'SNOOZED', nextRunInMs: error.delayMs, nextRunAt: error.until };
+  if (error instanceof Snooze) return { outcome: error.refund ? 'NOT_STARTED' : 'SNOOZED', nextRunInMs: error.delayMs, nextRunAt: error.until };
   if (error instanceof NothingFound) return { outcome: 'DONE', result: 'MISS', failureCode };
   if (error instanceof Hung) return { outcome: 'FAILED', stopReason: 'MAX_HOLD' };
   const dead = error instanceof Dead || (jobs === 1 && refusedPermanently(error));

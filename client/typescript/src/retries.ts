@@ -27,12 +27,13 @@ export class Retries {
   }
 
   /**
-   * Repeats `run` while it throws transient errors, for up to an hour. Returns false instead if `limit` tasks are waiting.
+   * Repeats `run` while admit is unavailable or rejects the credential, by default for up to an hour.
+   * Returns false instead if `limit` tasks are waiting.
    * Consecutive tasks with `together` start at the same time, so that they share one batched call.
    */
-  add(run: () => Promise<unknown>, { limit = MAX_TASKS, together = false } = {}): boolean {
+  add(run: () => Promise<unknown>, { limit = MAX_TASKS, together = false, keepForMs = KEEP_FOR_MS } = {}): boolean {
     if (this.tasks.length >= limit) return false;
-    const waiting = this.tasks.push({ run, until: now() + KEEP_FOR_MS, together });
+    const waiting = this.tasks.push({ run, until: now() + keepForMs, together });
     if (waiting === 1) void this.drain();
     return true;
   }
@@ -62,7 +63,7 @@ export class Retries {
     try {
       if (now() < until) await run();
     } catch (error) {
-      if (error instanceof RpcError && error.transient) return false;
+      if (error instanceof RpcError && error.keepsRelease) return false;
       if (!this.cluster.closed) this.onError(error);
     }
     return true;

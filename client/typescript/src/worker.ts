@@ -11,6 +11,8 @@ import { CALL_MS } from './wait/long-wait';
 import type { WorkSettings } from './work-options';
 
 const POLL_PAUSE_MS = 200;
+/** Longer, because a node writes each rejected credential to its audit log. */
+const REJECTED_PAUSE_MS = 1000;
 /** When a worker stops because too many handlers are hung, how long the others run before their signals abort. */
 const HUNG_DRAIN_MS = 10_000;
 /** How long background releases may delay the end of a worker. */
@@ -28,6 +30,8 @@ export class Worker {
   /** The batches that are not released yet, hung or not. */
   private readonly handling = new Map<Batch, Promise<void>>();
   private failure?: AdmitError;
+  /** Whether a poll has succeeded. */
+  private authenticated = false;
   /** The poll that has had no response. Repeating it recovers the claims that it may have made. */
   private unanswered?: { maxItems: number; requestId: string };
   private onRelease = () => {};
@@ -61,9 +65,12 @@ export class Worker {
         continue;
       }
       const started = now();
-      const batches = await this.claim(batchSize ?? Math.min(free, MAX_BATCH)).catch((error) => {
-        if (!(error instanceof RpcError && (error.transient || error.code === 'INTERNAL'))) throw error;
+      const batches = await this.claim(batchSize ?? Math.min(free, MAX_BATCH)).catch(async (error) => {
+        // A node may not have the new token yet.
+        const rejected = this.authenticated && error instanceof RpcError && error.code === 'UNAUTHENTICATED';
+        if (!rejected && !(error instanceof RpcError && (error.transient || error.code === 'INTERNAL'))) throw error;
         this.keeper.report(`claiming work from pool "${this.options.pool}" failed`, error);
+        if (rejected) await sleep(REJECTED_PAUSE_MS, signal);
         return [];
       });
       for (const batch of batches) this.start(batch);
@@ -83,6 +90,7 @@ export class Worker {
       return cluster.call('NextDue', request, { retryForMs: ATTEMPT_MS });
     });
     this.unanswered = undefined;
+    this.authenticated = true;
     return await receiveClaims(this.keeper, claims, shedding, sent);
   }
 

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { Dead } from '@admitd/client';
+import { Client, Dead, Snooze } from '@admitd/client';
 import { bullmq, name, setUp } from './bullmq-site.mjs';
 import { noRedis, slow, until } from './servers.mjs';
 
@@ -51,6 +51,27 @@ test('a job that throws runs as it does with BullMQ alone', { skip }, async (t) 
   await node.ctl('dead', 'redrive', name, '--key-prefix', 'thrice');
   await until(() => told.callers.thrice.length === 2);
   assert.deepEqual(behind.thrice.map(({ made }) => made), [0, 1, 2, 0, 1, 2]);
+});
+
+test('admit retries a job after its own outage or refusal, and a returned outcome counts', { skip }, async (t) => {
+  const { fair, serve, told } = await setUp(t, { retry });
+  const unreachable = new Client('127.0.0.1:1', { retryForMs: 0, onError() {} });
+  t.after(() => unreachable.close());
+  const fanOut = (dedupe) => fair.addBulk(['', 'typo'].map((category) => ({ name, data: {}, opts: { tenant, category, dedupe, delay: 3_600_000 } })));
+  const firstRun = {
+    outage: () => unreachable.take(name, { tenant }),
+    refused: () => fair.add(name, {}, { tenant, category: 'typo' }),
+    'fan-out-with-dedupe': () => fanOut(true),
+    'fan-out': () => fanOut(false),
+    snoozes: () => new Snooze({ delayMs: 100, refund: true }),
+  };
+  const runs = {};
+  serve(({ id }) => ((runs[id] = (runs[id] ?? 0) + 1) === 1 ? firstRun[id]() : 'sent'));
+  void fair.dispatch(8);
+  await fair.addBulk(Object.keys(firstRun).map((jobId) => ({ name, data: {}, opts: { tenant, jobId } })));
+  await until(() => Object.keys(firstRun).every((id) => told.callers[id]));
+  assert.deepEqual(runs, { outage: 2, refused: 2, 'fan-out-with-dedupe': 2, 'fan-out': 1, snoozes: 2 });
+  assert.deepEqual(told.callers.snoozes, ['sent']);
 });
 
 test("the queue's defaults apply, a stated maxAttempts holds, and BullMQ retries nothing itself", { skip }, async (t) => {

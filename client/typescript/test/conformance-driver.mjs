@@ -22,7 +22,9 @@ const errors = {
   nothing: new AggregateError([new NothingFound(), new NothingFound()]),
   snoozed: new Snooze({ delayMs: 3_600_000 }),
   snoozed_until: new Snooze({ until: nextRun }),
+  refunded: new Snooze({ delayMs: 3_600_000, refund: true }),
 };
+const returned = { returns_snooze: errors.snoozed, returns_error: failed };
 
 async function job(name, { signal }) {
   console.log(name, 'started');
@@ -37,6 +39,7 @@ async function handle(claims) {
   const name = claims.map(({ key, attempt }) => `${key}#${attempt}`).sort().join('+');
   await job(name, claims[0]);
   if (outcomes.get(name) === 'again') for (const claim of claims) claim.setNextRun(nextRun);
+  return returned[outcomes.get(name)];
 }
 
 function handleCall(claims) {
@@ -69,6 +72,11 @@ function call(command) {
     case 'schedule': return client.schedule(pool, { tenant, key: id, dueAt: new Date(at * 1000), rerun: command.rerun });
     case 'bulk': return client.schedule(pool, Array.from({ length: command.count }, (_, i) => ({ tenant, key: id + i })));
     case 'run_now': return client.runNow(pool, { tenant, key: id }).then((state) => console.log(id, state));
+    case 'delete': return client.deleteTenant(pool, tenant);
+    case 'fan_out': {
+      const jobs = [{ tenant: 'globex', key: id, dueInMs: 3_600_000, dedupe: command.dedupe }, { tenant: 'globex', key: 'bad', category: 'typo' }];
+      return client.work(pool, () => client.schedule(pool, jobs), worker);
+    }
     case 'work': return client.work(pool, (claim) => handle([claim]), worker);
     case 'batch': return client.workBatches(pool, handle, worker);
     case 'calls': return client.workBatches(pool, handleCall, { ...worker, concurrency: 3, batchSize: 3 });

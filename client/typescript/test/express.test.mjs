@@ -45,7 +45,7 @@ test('Express middleware', async (t) => {
     assert.deepEqual([response.status, (await response.text()).includes('EXEMPT')], [500, true]);
   });
   await t.test('says what a tenant name must be, and reports it at a limited rate', async () => {
-    for (const tenant of ['Acme Inc', 'a'.repeat(2000)]) assert.match(await (await get('/', tenant)).text(), /: the tenant must be 1 to 128 bytes of letters/);
+    for (const tenant of ['Acme Inc', 'a'.repeat(2000)]) assert.match(await (await get('/', tenant)).text(), /: the tenant must be 1 to 254 bytes of letters/);
     for (const length of [1000, 2000]) {
       const response = await get(`/?lock=${'a'.repeat(length)}`);
       assert.deepEqual([response.status, (await response.text()).includes('the tenant must')], [400, false]);

@@ -108,7 +108,7 @@ test('bad tenants', async () => {
   await assert.rejects(respond('acme'), /or EXEMPT to exempt the request, got 'acme'/);
   const invalid = await respond({ tenant: 'Acme Inc' });
   assert.equal(invalid.status, 400);
-  assert.match((await invalid.json()).message, /the tenant must be 1 to 128 bytes/);
+  assert.match((await invalid.json()).message, /the tenant must be 1 to 254 bytes/);
 });
 
 test('a request without a tenant is an error, even with failOpen', async () => {

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { failClaim, LeaseLost, ScheduleError, ShedError } from '@admitd/client';
+import { failClaim, LeaseLost, ScheduleError, ShedError, Snooze } from '@admitd/client';
 import { Keeper } from '../dist/keeper.js';
 import { workOnce } from './fake-cluster.mjs';
 
@@ -36,13 +36,21 @@ for (const [name, step, other] of [
   });
 }
 
+for (const [other, outcome] of [[true, 'NOT_STARTED'], [false, 'SNOOZED']]) {
+  test(`a returned group of snoozes is ${outcome} if its later one has refund: ${other}`, async (t) => {
+    const got = await releases(t, () => group(new Snooze({ delayMs: 1, refund: true }), new Snooze({ delayMs: 9000, refund: other })));
+    assert.equal(got, `a:${outcome} b:${outcome}`);
+  });
+}
+
 const shed = (reason) => ({ status: 'SHED', reason });
 const rejected = (reason) => ({ status: 'ERROR', error: { reason } });
-const bulk = (...results) => new ScheduleError([{ status: 'SCHEDULED' }, ...results]);
+const bulk = (...results) => new ScheduleError([{ status: 'SCHEDULED' }, ...results]).of([{}]);
 const oversized = shed('NEVER_GRANTABLE');
 
 for (const [name, error, outcome] of [
-  ['one oversized job', new ShedError(oversized), 'DEAD'],
+  ['one oversized job', new ShedError(oversized), 'FAILED'],
+  ['an oversized job beside jobs with dedupe', bulk(oversized).of([{ dedupe: true }, {}]), 'FAILED'],
   ['invalid jobs', bulk(...['INVALID_FIELD', 'UNKNOWN_CATEGORY', 'UNKNOWN_TENANT'].map(rejected)), 'DEAD'],
   ['oversized jobs in two calls', group(bulk(oversized), bulk(oversized)), 'DEAD'],
   ['one job in a full queue', new ShedError(shed('QUEUE_FULL')), 'FAILED'],

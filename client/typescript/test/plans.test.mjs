@@ -119,7 +119,7 @@ test('deleting a tenant stops its work, and waits for that', async (t) => {
   assert.deepEqual(await client.deleteTenant('*', 'leaver', { dryRun: true }), [{ pool: 'api', rows: { overrides: 1 }, running: 0, inPolicy: false }]);
   let deletion;
   await client.permit('api', { tenant: 'leaver', ttlMs: 1000 }, async (permit) => {
-    deletion = client.deleteTenant('api', 'leaver');
+    deletion = client.deleteTenant('api', 'leaver', { wait: true });
     await once(permit.signal, 'abort');
     await assert.rejects(client.take('api', { tenant: 'leaver' }), { reason: 'UNKNOWN_TENANT' });
   });

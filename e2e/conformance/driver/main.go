@@ -28,7 +28,7 @@ type command struct {
 	From                            uint64
 	FailOpen                        bool `json:"fail_open"`
 	Timeout                         int
-	Hold                            bool
+	Hold, Dedupe                    bool
 	Count, Tenants                  int
 	Pool, Meter, Key                string
 	Rerun                           *bool
@@ -42,7 +42,8 @@ var (
 	outcomes  = map[string]error{
 		"done": nil, "failed": errFailed, "throttled": throttled, "grouped": errors.Join(errFailed, client.Dead{}, throttled),
 		"snoozed": client.Snooze{Delay: time.Hour}, "snoozed_until": client.Snooze{Until: nextRun}, "again": errAgain,
-		"nothing": errors.Join(client.ErrNothingFound, client.ErrNothingFound),
+		"nothing":  errors.Join(client.ErrNothingFound, client.ErrNothingFound),
+		"refunded": client.Snooze{Delay: time.Hour, Refund: true}, "returns_snooze": client.Snooze{Delay: time.Hour}, "returns_error": errFailed,
 	}
 )
 
@@ -154,6 +155,17 @@ func (d *driver) run(ctx context.Context, cmd command) error {
 		return err
 	case "watch":
 		return d.watch(ctx, client.Watch{Pool: d.pool, Tenant: "acme", Types: []string{cmd.Type}, FromOffset: cmd.From, Consumer: cmd.Consumer})
+	case "delete":
+		_, err := d.client.DeleteTenant(ctx, d.pool, "acme", client.DeleteOptions{})
+		return err
+	case "fan_out":
+		worker.Handler = func(ctx context.Context, _ *client.Claim) error {
+			_, err := d.client.Schedule(ctx, &admitv1.ScheduleRequest{Pool: d.pool, Entries: []*admitv1.EntrySpec{
+				{Tenant: "globex", Key: cmd.ID, Dedupe: cmd.Dedupe, Due: &admitv1.EntrySpec_DueAt{DueAt: timestamppb.New(nextRun)}},
+				{Tenant: "globex", Key: "bad", Category: "typo"},
+			}})
+			return err
+		}
 	case "work":
 		worker.Handler = func(ctx context.Context, c *client.Claim) error { return d.handle(ctx, c) }
 	case "batch":

@@ -26,7 +26,7 @@ from ._options import (
     WorkOptions,
     parse,
 )
-from ._outcome import require_awaited
+from ._outcome import check_result
 from ._permit import Claim, Grant, Permit
 from ._tenant import TenantId
 from ._work_threads import WorkThreads
@@ -164,11 +164,12 @@ class AsyncClient(BaseClient):
         await _quota.set_billing_period(self._connection.aio.rpc, pool, tenant, bucket, start, top_up, refunded)
 
     async def delete_tenant(
-        self, pool: str, tenant: TenantId, *, delete_usage: bool = False, dry_run: bool = False, wait: bool = True
+        self, pool: str, tenant: TenantId, *, delete_usage: bool = False, dry_run: bool = False, wait: bool = False
     ) -> list[_delete_tenant.TenantData]:
         """Delete all that a pool holds of a tenant, and return what it held. The pool "*" means every pool.
 
-        Running work is asked to stop. With `wait`, the call returns once that has ended and the deletion is finished.
+        Running work is asked to stop, and the cluster then finishes the deletion. `wait` waits for that, so never set
+        it in one of the tenant's own jobs or requests.
         Usage stays in the ledger unless `delete_usage` is set. `dry_run` only counts. Needs the admin role.
         """
         return await _delete_tenant.delete(self._connection.aio.rpc, pool, tenant, delete_usage, dry_run, wait)
@@ -294,7 +295,9 @@ class _TaskWorker(Worker):
                 result = self._handler(argument)
                 if not inspect.isawaitable(result):
                     raise TypeError("the handler is not async; use async def, or Client")
-                require_awaited(await result)
+                check_result(await result)
+        except SystemExit as error:  # as from argparse, on one tenant's input
+            raise RuntimeError(f"the handler called sys.exit({error.code!r})") from error
         finally:
             while threads.running():
                 with suppress(asyncio.CancelledError):  # a loop that shuts down cancels this task, but not the threads

@@ -7,7 +7,7 @@ from typing import Any, NoReturn
 from ._errors import NothingFound, NotStarted, as_ordinary
 from ._leases import Leases
 from ._options import ClaimOptions, check_type, for_proto, parse
-from ._permit import Claim
+from ._permit import Claim, start_batch
 from ._renewer import MAX_BATCH
 from ._worker import process_name
 from .v1.admission_service_pb2 import NextDueRequest
@@ -33,9 +33,9 @@ async def claim(leases: Leases, pool: str, size: int, options: Mapping[str, Any]
     response, sent = await leases.rpc.call(request)
     claims = [Claim(message, response.shedding, sent) for message in response.claims]
     await leases.hold(claims)
-    ended = tuple(each for each in claims if not each._start_job())
-    await leases.release_or_log(ended, NotStarted())
-    return Claimed(tuple(each for each in claims if each not in ended), response.shedding)
+    started = start_batch(claims)
+    await leases.release_or_log(list(set(claims).difference(started)), NotStarted())
+    return Claimed(tuple(started), response.shedding)
 
 
 def block_error(error: BaseException) -> BaseException:

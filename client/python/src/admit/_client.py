@@ -28,7 +28,7 @@ from ._options import (
     WorkOptions,
     parse,
 )
-from ._outcome import require_awaited
+from ._outcome import check_result
 from ._permit import Claim, Grant, Permit
 from ._tenant import TenantId
 from ._transport import run_blocking
@@ -145,11 +145,12 @@ class Client(BaseClient):
         run_blocking(_quota.set_billing_period(rpc, pool, tenant, bucket, start, top_up, refunded))
 
     def delete_tenant(
-        self, pool: str, tenant: TenantId, *, delete_usage: bool = False, dry_run: bool = False, wait: bool = True
+        self, pool: str, tenant: TenantId, *, delete_usage: bool = False, dry_run: bool = False, wait: bool = False
     ) -> list[_delete_tenant.TenantData]:
         """Delete all that a pool holds of a tenant, and return what it held. The pool "*" means every pool.
 
-        Running work is asked to stop. With `wait`, the call returns once that has ended and the deletion is finished.
+        Running work is asked to stop, and the cluster then finishes the deletion. `wait` waits for that, so never set
+        it in one of the tenant's own jobs or requests.
         Usage stays in the ledger unless `delete_usage` is set. `dry_run` only counts. Needs the admin role.
         """
         rpc = self._connection.blocking.rpc
@@ -294,7 +295,7 @@ class _ThreadWorker(Worker):
             raise RuntimeError(f"the handler called sys.exit({error.code!r})") from error
         if inspect.isawaitable(result):
             raise TypeError("the handler returned an awaitable; use AsyncClient")
-        require_awaited(result)
+        check_result(result)
 
 
 def _require_blocking(function: object) -> None:

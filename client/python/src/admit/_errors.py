@@ -14,7 +14,8 @@ _UNSENT = "failed to connect to all addresses"  # gRPC shows only in its message
 class AdmitError(Exception):
     """Base class of the client's own errors. An invalid argument can also raise TypeError or ValueError."""
 
-    _permanent = False  # it refuses jobs for their own fields, so scheduling them again cannot help
+    _refuses_job = False  # it is one job's result in a call that schedules
+    _invalid_job = False  # that is for the job's own fields, so scheduling it again is unlikely to help
 
 
 class RpcError(AdmitError):
@@ -32,6 +33,11 @@ class RpcError(AdmitError):
     def transient(self) -> bool:
         """Whether the same call may succeed later."""
         return self.code in ("UNAVAILABLE", "DEADLINE_EXCEEDED", "ABORTED", "CANCELLED") or self.reason == "OVERLOADED"
+
+    @property
+    def _keeps_release(self) -> bool:
+        """Whether a release is sent again after this error. A node may get a rotated token later than its callers."""
+        return self.transient or self.code == "UNAUTHENTICATED"
 
     @property
     def _had_no_effect(self) -> bool:
@@ -80,14 +86,19 @@ class ScheduleError(AdmitError):
 
     `results` has what the call returns for each job, or else its error, in order. `keys` has the jobs' keys.
 
-    If it leaves a job's handler, and each refused job is invalid or costs too much, that job is dead: a retry would be
-    refused too, and would run the accepted jobs again.
+    If it leaves a job's handler, that job is retried. But if the call accepted a job without `dedupe`, which a retry
+    would run again, and each refused job is invalid or costs too much, the handler's job is dead.
     """
+
+    _repeats = False  # a job without dedupe was accepted
 
     def __init__(self, keys: Sequence[str], results: Sequence[str | AdmitError]) -> None:
         super().__init__(keys, results)
         self.keys, self.results = list(keys), list(results)
-        self._permanent = {result._permanent for result in self.results if isinstance(result, AdmitError)} == {True}
+
+    @property
+    def _errors(self) -> list[AdmitError]:
+        return [result for result in self.results if isinstance(result, AdmitError)]
 
     def __str__(self) -> str:
         refused = [i for i, result in enumerate(self.results) if isinstance(result, AdmitError)]
@@ -101,8 +112,6 @@ class LeaseLost(BaseException):
     From a job's `check` in the handler's own thread or task, it passes `except Exception`, as asyncio's cancellation
     does. Anywhere else, and when it leaves a `claim` block, it is also an AdmitError.
     """
-
-    _token: str | None = None  # of the permit whose work it stopped
 
     def __init__(self, reason: str = "EXPIRED") -> None:
         super().__init__(reason)
@@ -144,9 +153,11 @@ class Snooze(Exception):
     """Raise if a job is not ready yet. It runs again after `delay` (up to 366 days) or at `until`; give one of them.
 
     It spends no attempt and pauses nothing. The job keeps its deadline, its place in an order and its occurrence.
+    The run is charged like any other. Pass `refund=True` if it used nothing, such as a call to the provider.
     """
 
-    def __init__(self, delay: Duration | None = None, until: datetime | None = None) -> None:
+    def __init__(self, delay: Duration | None = None, until: datetime | None = None, *, refund: bool = False) -> None:
+        check_type("refund", refund, bool)
         check_type("delay", delay, int, float, timedelta, type(None))
         check_type("until", until, datetime, type(None))
         if delay is not None and until is None:
@@ -155,7 +166,7 @@ class Snooze(Exception):
             self._next_run = next_run("until", until)
         else:
             raise TypeError(f"Snooze needs exactly one of delay and until, got {delay!r} and {until!r}")
-        self.delay, self.until = delay, until
+        self.delay, self.until, self.refund = delay, until, refund
         super().__init__(delay, until)
 
     def _remaining(self) -> timedelta:
@@ -165,14 +176,6 @@ class Snooze(Exception):
 
 class NotStarted(Exception):
     """Raise if the work did not start. A claimed job stays due; the attempt is refunded up to three times."""
-
-
-class Postponed(NotStarted):
-    """A job did not start, and cannot for some seconds. Unlike a Snooze, this refunds its buckets. Not public."""
-
-    def __init__(self, delay: float) -> None:
-        super().__init__(delay)
-        self.delay = delay
 
 
 class Dead(Exception):

@@ -37,7 +37,7 @@ _FAIL_OPEN_TIMEOUT = 0.25
 _MAX_REMEMBERED_DELAY = 60.0  # caps Retry-After of a cached refusal, as the policy may have changed since
 _MAX_TEXT = 1024  # more than admit accepts in any field
 # The response states the rule but does not echo the tenant name, which may be an API key.
-_TENANT_RULE = ": the tenant must be 1 to 128 bytes of letters, digits and . _ : / - @ + | ="
+_TENANT_RULE = ": the tenant must be 1 to 254 bytes of letters, digits and . _ : / - @ + | = ' & # % ! ~"
 _SURROGATE = re.compile("[\ud800-\udfff]")
 
 log = logging.getLogger("admit")

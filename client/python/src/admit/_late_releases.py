@@ -1,4 +1,4 @@
-"""Retries releases that failed because admit was unavailable."""
+"""Retries releases that failed because admit was unavailable, or rejected the credential."""
 
 import logging
 import threading
@@ -44,11 +44,13 @@ class LateReleases:
         self._queue: deque[_Release] = deque()
         self._running: Callable[[], bool] = lambda: False
 
-    def add(self, requests: Iterable[ReleaseRequest], on_released: OnReleased = None) -> None:
+    def add(
+        self, requests: Iterable[ReleaseRequest], on_released: OnReleased = None, keep_for: float = _KEEP_FOR
+    ) -> None:
         with self._lock:
             for request in requests:
                 if len(self._queue) < MAX_RELEASES:
-                    self._queue.append(_Release(request, on_released, time.monotonic() + _KEEP_FOR))
+                    self._queue.append(_Release(request, on_released, time.monotonic() + keep_for))
             if not self._running():
                 self._running = self._rpc.transport.spawn(self._run)
 
@@ -86,7 +88,7 @@ class LateReleases:
         try:
             response = batched or (await self._rpc.call(release.request, retry=False))[0]
         except AdmitError as error:
-            if self._closed.is_set() or (isinstance(error, RpcError) and error.transient):
+            if self._closed.is_set() or (isinstance(error, RpcError) and error._keeps_release):
                 return False
             log.warning("releasing a permit after an outage failed: %s", error)
         else:

@@ -14,7 +14,7 @@ from ._late_costs import LateCosts, warn_if_forgotten, warn_ignored
 from ._late_releases import LateReleases, OnReleased
 from ._limits import BucketLimit, limit_headers
 from ._options import check_tokens, check_type, for_proto, named
-from ._outcome import batch_outcomes
+from ._outcome import outcome_fields
 from ._permit import Claim, Grant, Permit
 from ._renewer import Renewer
 from ._wait import MAX_WAIT
@@ -160,10 +160,10 @@ class Leases:
         """End the renewals, and return the releases to deliver."""
         self._renewer.remove(permits)
         pending = {}
-        for permit, outcome in batch_outcomes(permits, error):
+        for permit in permits:
             if permit._owner != os.getpid():
                 continue
-            permit._outcome, permit._released_at = outcome, time.monotonic()
+            permit._outcome, permit._released_at = outcome_fields(permit, error, len(permits) > 1), time.monotonic()
             # Set this before reading the costs, so that a cost set concurrently is in the release or amends it.
             permit._send_late_cost = self._late_costs.add
             pending[permit] = permit._release_request()
@@ -179,6 +179,8 @@ class Leases:
         except RpcError as failure:
             if failure.transient:
                 self.late.add(pending.values(), on_late)
+            elif failure._keeps_release:  # renewals fail too, so the leases end
+                self.late.add(pending.values(), on_late, max(permit._ttl for permit in pending))
             raise
 
     async def _release_all(self, pending: dict[Permit, ReleaseRequest], within: float) -> None:
@@ -196,7 +198,7 @@ class Leases:
                 response, _ = await self.rpc.call(request, within=within)
                 _check_response(permit, request, response)
             except RpcError as error:
-                if error.transient:
+                if error._keeps_release:
                     raise
                 rejection = error
             del pending[permit]

@@ -7,6 +7,7 @@ import threading
 import time
 from collections.abc import Callable, Mapping, Sequence
 from datetime import UTC, datetime
+from itertools import islice
 from typing import Any
 
 from ._errors import AdmitError, LeaseLost, PermitLost
@@ -60,7 +61,7 @@ class Permit(Grant, Lease):
     _stop_error: type[LeaseLost] = PermitLost
     _handler: tuple[int, int, int] | None = None  # the _running_code that started the job
     _done = _refunded = _has_lock = False
-    _checked = False  # check() was called, so the handler has reached this job
+    _batch: Sequence[Permit] = ()  # the jobs of its handler or block
     _unfinished = False  # check() has raised, so a normal return does not mean that the work is finished
     _headers: Sequence[tuple[str, str]] = ()  # the RateLimit headers, in middleware
     _warn_spent: Callable[[str], None] | None = None  # set if the grant is never released, so a cost cannot be sent
@@ -87,10 +88,13 @@ class Permit(Grant, Lease):
             self._lose("EXPIRED")
 
     def check(self) -> None:
-        """Raise LeaseLost if the work must stop. Even if you catch that, only `set_done` makes the work DONE."""
-        self._checked = True
-        if not self._usable():
-            self._unfinished = True
+        """Raise LeaseLost if the work must stop. Even if you catch that, only `set_done` makes the work DONE.
+
+        In a batch it raises only once every job must stop. To skip one job, test its `lost` and call its `fail`.
+        """
+        if not self._usable() and not any(other._usable() for other in self._batch):
+            for permit in self._batch or [self]:
+                permit._unfinished = True
             raise self._new_stop_error()
 
     def set_done(self) -> None:
@@ -143,12 +147,7 @@ class Permit(Grant, Lease):
         Outside the handler's own thread or task it is an ordinary one. A pool's worker or a queue's consumer dies of
         any other, and the handler then waits for it forever.
         """
-        error = (self._stop_error if self._handler in (None, _running_code()) else PermitLost)(self._stop_reason)
-        error._token = self.token
-        return error
-
-    def _has_result(self) -> bool:
-        return self._done or self._failure is not None
+        return (self._stop_error if self._handler in (None, _running_code()) else PermitLost)(self._stop_reason)
 
     def _refund(self) -> None:
         """Mark the permit to be released as NOT_STARTED and without a cost, whatever the work reports."""
@@ -163,7 +162,9 @@ class Permit(Grant, Lease):
 
     def __getstate__(self) -> dict[str, Any]:
         """Omit what cannot be pickled, so that handlers can pass their claims to process pools."""
-        return {name: value for name, value in vars(self).items() if name not in ("_lock", "_on_stop", "lost")}
+        state = {name: value for name, value in vars(self).items() if name not in ("_lock", "_on_stop", "lost")}
+        # One job that can go on stands for the batch, which would make each copy as large as all.
+        return state | {"_batch": list(islice((other for other in self._batch if not other._stop_reason), 1))}
 
     def __setstate__(self, state: dict[str, Any]) -> None:
         vars(self).update(state)
@@ -217,8 +218,8 @@ class Claim(Permit):
     def set_next_run(self, when: datetime | Duration) -> None:
         """Run the job again at this time, or after this delay of up to 366 days, with fresh attempts.
 
-        It applies only if this run ends as DONE. A past time means now, and a job with `every` counts its later times
-        from this one. For a job that is not done yet, raise Snooze.
+        It applies only if this run ends as DONE. A past time runs it at once, with that `due_at`. A job with `every`
+        counts its later times from this one. For a job that is not done yet, raise Snooze.
         """
         self._next_run = next_run("when", when)
 
@@ -226,3 +227,13 @@ class Claim(Permit):
         """Give this claim the outcome of `error`, without affecting the rest of its batch."""
         check_type("error", error, Exception, LeaseLost)
         self._failure, self._failed_before_stop = error, not self._stop_reason
+
+
+def start_batch(claims: Sequence[Claim]) -> list[Claim]:
+    """Return the claims that may start, as the jobs of one handler."""
+    started = [claim for claim in claims if claim._start_job()]
+    if len(started) > 1:
+        batch = tuple(started)
+        for claim in started:
+            claim._batch = batch
+    return started

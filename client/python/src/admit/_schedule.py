@@ -31,14 +31,16 @@ async def schedule(rpc: Rpc, pool: str, entry: Mapping[str, Any]) -> str:
 async def schedule_many(rpc: Rpc, pool: str, entries: Iterable[Mapping[str, Any]]) -> list[str]:
     jobs = list(entries)
     results = await schedule_each(rpc, pool, jobs)
-    return all_accepted([job.get("key", "") for job in jobs], results)
+    return all_accepted(jobs, results)
 
 
-def all_accepted(keys: Sequence[str], results: Sequence[str | AdmitError]) -> list[str]:
+def all_accepted(jobs: Sequence[Mapping[str, Any]], results: Sequence[str | AdmitError]) -> list[str]:
     """Return the results of a bulk call, or raise ScheduleError if any of them is an error."""
     accepted = [result for result in results if isinstance(result, str)]
     if len(accepted) < len(results):
-        raise ScheduleError(keys, results)
+        error = ScheduleError([job.get("key", "") for job in jobs], results)
+        error._repeats = any(isinstance(r, str) and not job.get("dedupe") for job, r in zip(jobs, results, strict=True))
+        raise error
     return accepted
 
 
@@ -93,11 +95,11 @@ def spec(entry: Mapping[str, Any]) -> EntrySpec:
 def _result(result: ScheduleResult, shedding: Shedding) -> str | AdmitError:
     if result.status == ScheduleResult.STATUS_SHED:
         shed = ShedError(Shed(reason=result.reason), shedding)
-        shed._cause, shed._permanent = result.error.message, shed.reason == "NEVER_GRANTABLE"
+        shed._cause, shed._refuses_job, shed._invalid_job = result.error.message, True, shed.reason == "NEVER_GRANTABLE"
         return shed
     if result.status == ScheduleResult.STATUS_ERROR:
         code = "INVALID_ARGUMENT" if result.error.reason == "INVALID_FIELD" else "UNKNOWN"  # items have no gRPC status
         error = RpcError(code, result.error.reason, result.error.message)
-        error._permanent = error.reason in _INVALID_JOB
+        error._refuses_job, error._invalid_job = True, error.reason in _INVALID_JOB
         return error
     return ScheduleResult.Status.Name(result.status).removeprefix("STATUS_")

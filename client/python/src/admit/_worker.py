@@ -16,8 +16,8 @@ from ._errors import AdmitError, LeaseLost, NothingFound, NotStarted, RpcError, 
 from ._ids import LONGEST_RETRY
 from ._leases import Leases
 from ._options import WorkOptions, check_type, for_proto, parse
-from ._outcome import outcome_error, refused_permanently, stopped_by_check
-from ._permit import Claim
+from ._outcome import outcome_error, refused_permanently
+from ._permit import Claim, start_batch
 from ._renewer import MAX_BATCH
 from ._signals import stop_event
 from ._wait import Wait
@@ -31,7 +31,7 @@ _HUNG_DRAIN = 10.0  # seconds until healthy handlers are asked to stop, once too
 _AWAIT_RELEASES = 30.0  # how long background releases may delay the end of a worker
 _HUNG_PER_SLOT = 10  # the worker stops once this many times its concurrency in handlers are hung
 _OVERDUE = "job %r of tenant %r still runs after a request to stop (%s); %d handlers are hung, and %d stop the worker"
-_REFUSED = "job %r of tenant %r is dead, because a retry would be refused too; correct the refused jobs and redrive it"
+_REFUSED = "job %r of tenant %r is dead, because a retry would repeat the accepted jobs; schedule them with dedupe"
 
 log = logging.getLogger("admit")
 
@@ -53,7 +53,7 @@ def _past_grace(claims: list[Claim], now: float) -> bool:
 def _log_failure(claims: list[Claim], error: BaseException) -> None:
     if isinstance(outcome_error(error, len(claims) > 1), Throttled | NotStarted | NothingFound | Snooze):
         return
-    job = (stopped_by_check(claims, error) or claims)[0]
+    job = claims[0]
     if len(claims) == 1 and refused_permanently(error):
         log.error(_REFUSED, job.key, job.tenant, exc_info=error)
     else:
@@ -94,6 +94,7 @@ class Worker(ABC):
         self._handling: dict[str, list[Claim]] = {}
         self._ready: deque[list[Claim]] = deque()
         self._failing = False
+        self._authenticated = self._rejected = False  # a poll has succeeded; the last one was UNAUTHENTICATED
         self._cancelled = False
 
     @abstractmethod
@@ -184,14 +185,17 @@ class Worker(ABC):
             claims = [Claim(claim, response.shedding, sent) for claim in response.claims]
             await self._leases.hold(claims)
         except RpcError as error:
-            if not error.transient and error.code not in ("INTERNAL", "UNKNOWN"):
+            rejected = self._authenticated and error.code == "UNAUTHENTICATED"  # a node may not have the new token yet
+            if not (rejected or error.transient or error.code in ("INTERNAL", "UNKNOWN")):
                 raise
-            if not self._failing and error.code != "CANCELLED":  # a fork cancels the poll
+            if rejected and not self._rejected:
+                log.error("admit rejected the credential of the worker of pool %s, retrying: %s", request.pool, error)
+            elif not self._failing and error.code != "CANCELLED":  # a fork cancels the poll
                 log.warning("claiming work of pool %s failed, retrying: %s", request.pool, error)
-            self._failing = True
-            await rpc.transport.sleep(error.retry_after + 2 * _PAUSE)
+            self._failing, self._rejected = True, rejected
+            await rpc.transport.sleep(_POLL if rejected else error.retry_after + 2 * _PAUSE)
             return
-        self._failing = False
+        self._failing, self._authenticated, self._rejected = False, True, False
         batches: dict[int | str, list[Claim]] = {}
         for message, claim in zip(response.claims, claims, strict=True):
             batches.setdefault(message.batch or claim.token, []).append(claim)
@@ -210,12 +214,9 @@ class Worker(ABC):
             self._ready.append([Claim(claim, response.shedding, sent) for claim in response.claims])
 
     async def _handle(self, claims: list[Claim]) -> None:
-        usable = []
-        for claim in claims:
-            if claim._start_job():
-                usable.append(claim)
-            else:
-                claim.fail(NotStarted())
+        usable = start_batch(claims)
+        for claim in set(claims).difference(usable):
+            claim.fail(NotStarted())
         error: BaseException | None = None
         self._handling[claims[0].token] = claims
         try:
@@ -235,8 +236,7 @@ class Worker(ABC):
         await self._releases.release(claims, error)
         for claim in claims:
             if claim._interrupted() and claim._owner and error is None:
-                reason = claim._stop_reason or "another job of its batch was stopped"
-                log.warning("job %r of tenant %r was interrupted: %s", claim.key, claim.tenant, reason)
+                log.warning("job %r of tenant %r was interrupted: %s", claim.key, claim.tenant, claim._stop_reason)
 
     async def _drain(self) -> None:
         limit = time.monotonic() + (_HUNG_DRAIN if len(self._hung) >= self._hung_limit else math.inf)

@@ -77,7 +77,7 @@ class FairQueue:
                 raise
             failure = error if isinstance(error, AdmitError) else AdmitError(f"Redis failed: {error}")
             results += [failure] * (len(prepared) - len(results))
-        return all_accepted([job.payload.key for job in prepared], results)
+        return all_accepted([job.entry for job in prepared], results)
 
     def cancel(self, tenant: str, key: str) -> CancelResult:
         """Remove a job in any state, with its arguments. Callers that wait for it get TaskRevokedError.

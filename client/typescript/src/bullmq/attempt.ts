@@ -2,7 +2,7 @@
 import type { Job } from 'bullmq';
 import { AdmitError, Dead, type LeaseLost, NothingFound, NotStarted, Snooze, Throttled } from '../errors';
 import { GRACE_MS, Lease } from '../lease';
-import { decidingError, Hung, membersOf, refusedPermanently } from '../outcome';
+import { causedByAdmit, decidingError, Hung, membersOf, refusedPermanently, unlessError } from '../outcome';
 import { now } from '../time';
 import type { HandlerOptions } from '../work-options';
 import type { Claim } from '../claim';
@@ -129,7 +129,7 @@ class Attempt {
   private async work<T>(process: (claim: Claim) => T): Promise<Awaited<T> | undefined> {
     let value;
     try {
-      value = await process(this.claim);
+      value = unlessError(await process(this.claim));
     } catch (error) {
       const expected = (this.moved && isNamed(error, 'DelayedError', 'WaitingError')) || decidingError(error) instanceof NothingFound;
       if (!expected && !this.lease.done) throw await this.outcomeOf(error);
@@ -180,13 +180,13 @@ class Attempt {
 
   /**
    * Decides what an ordinary error does. BullMQ's retry is a snooze, because a failure cannot name its delay. admit retries a job that it
-   * asked to stop, and one that has a stated max_attempts in place of `attempts`.
+   * asked to stop, one that failed because of admit, and one that has a stated max_attempts in place of `attempts`.
    */
   private async retryOf(error: unknown): Promise<Snooze | 'dead' | 'left to admit'> {
     const { keeper } = this.jobs.client;
     const { key, statedMaxAttempts } = this.claim;
     const { opts = {}, failures: earlier = 0 } = this.payload!.job;
-    if (this.lease.stopped || (opts.attempts === undefined && statedMaxAttempts > 0)) return 'left to admit';
+    if (this.lease.stopped || causedByAdmit(error) || (opts.attempts === undefined && statedMaxAttempts > 0)) return 'left to admit';
     const failures = earlier + 1;
     const delayMs = await retryDelayMs(this.job, opts, failures, error).catch((cause) => void keeper.report(`the backoff of "${key}" failed`, cause));
     if (delayMs === undefined) return 'dead';

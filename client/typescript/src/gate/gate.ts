@@ -21,7 +21,7 @@ import { type Stacked, toEarlierGrant } from './stacked';
 const FAIL_OPEN_TIMEOUT_MS = 250;
 /** The abort reason of an Acquire whose result is not needed any more. It is shared, because an error is slow to create. */
 const STOPPED = new AdmitError('the request no longer waits for a decision');
-const TENANT_RULE = ': the tenant must be 1 to 128 bytes of letters, digits and . _ : / - @ + | =';
+const TENANT_RULE = ": the tenant must be 1 to 254 bytes of letters, digits and . _ : / - @ + | = ' & # % ! ~";
 
 export type Verdict =
   /** `hold` has the request's permit. It is unset if the request is exempt or fails open. */

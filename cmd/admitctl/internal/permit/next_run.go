@@ -75,15 +75,19 @@ func (f resultFile) outcome(claim *client.Claim) error {
 		return invalidResult(err)
 	}
 	words := strings.Fields(text)
+	refund := len(words) == 3 && words[0] == "snooze" && words[2] == "refund"
+	if refund {
+		words = words[:2]
+	}
 	if len(words) != 2 || (words[0] != "snooze" && words[0] != "next-run") {
-		return invalidResult(fmt.Errorf(`expected one line, "snooze WHEN" or "next-run WHEN"; got %q`, text))
+		return invalidResult(fmt.Errorf(`expected one line, "snooze WHEN", "snooze WHEN refund" or "next-run WHEN"; got %q`, text))
 	}
 	next, err := parseNextRun(words[1])
 	if err != nil {
 		return invalidResult(err)
 	}
 	if words[0] == "snooze" {
-		return client.Snooze{Delay: next.delay, Until: next.at}
+		return client.Snooze{Delay: next.delay, Until: next.at, Refund: refund}
 	}
 	claim.SetNextRun(next.time())
 	return nil

@@ -41,8 +41,9 @@ A name can contain spaces and any punctuation, so quote it: "$ADMIT_KEY".
 
 To run the job again, write one line to that file and exit with 0:
 
-  echo snooze 5m > "$ADMIT_RESULT_FILE"      not ready yet; spends no attempt
-  echo next-run 24h > "$ADMIT_RESULT_FILE"   done; run again with fresh attempts
+  echo snooze 5m > "$ADMIT_RESULT_FILE"          not ready; spends no attempt
+  echo snooze 5m refund > "$ADMIT_RESULT_FILE"   the same, and it used nothing
+  echo next-run 24h > "$ADMIT_RESULT_FILE"       done; run again afresh
 
 Give a delay of up to 366d, or a time such as 2030-01-31T09:00:00Z. Anything
 else in the file fails the job. Any other exit code ignores the file.

@@ -11,7 +11,7 @@ from redis import RedisError
 
 from .._errors import AdmitError, Dead, LeaseLost, NothingFound, NotStarted, PermitLost, Snooze, Throttled, as_ordinary
 from .._late_releases import OnReleased
-from .._outcome import deciding_error, refused_permanently
+from .._outcome import caused_by_admit, deciding_error, raise_returned, refused_permanently
 from .._permit import Permit
 from .._transport import run_blocking
 from ..v1 import permit_pb2
@@ -55,6 +55,7 @@ class Attempt:
         result, error = None, None
         try:
             result = body()
+            raise_returned(result)
         except BaseException as raised:
             ordinary = as_ordinary(raised)
             if not isinstance(ordinary, Exception):
@@ -62,7 +63,7 @@ class Attempt:
                 raise
             error = deciding_error(ordinary)
         if isinstance(error, NothingFound):
-            error = None
+            result = error = None
         if self.successor:
             signal = self._continue(self.successor, error)
         elif error is None or isinstance(error, Ignore):
@@ -115,6 +116,8 @@ class Attempt:
         """Whether the error ends the job, whatever attempts it has left."""
         if isinstance(error, Reject):
             return not error.requeue
+        if caused_by_admit(error):
+            return False
         not_retried: tuple[type[Exception], ...] = (Dead, *getattr(self._task, "dont_autoretry_for", ()))
         if self.out_of_retries or isinstance(error, not_retried) or refused_permanently(error):
             return True

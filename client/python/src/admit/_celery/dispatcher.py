@@ -13,7 +13,7 @@ import celery
 from kombu.exceptions import OperationalError
 from redis import RedisError
 
-from .._errors import Dead, NotStarted, Postponed
+from .._errors import Dead, NotStarted, Snooze
 from .._options import Event
 from .._permit import Claim
 from .callers import Callers
@@ -72,6 +72,8 @@ class Dispatcher:
         if payload.done:
             self._jobs.remove(claim.tenant, payload)
             raise NotStarted
+        if claim.attempt > 1 and not self._store.unreported([claim.key]):  # a redrive would start from 1
+            raise Dead("a worker has reported its failure, as after its time limit, but could not release its claim")
         if self._store.issue(ticket, claim) and payload.signature["options"].get("retries"):
             afresh = Payload.encode(claim.key, claim.tenant, self._app.signature(payload.signature).set(retries=0))
             return afresh if self._store.swap(payload, afresh) else payload
@@ -120,7 +122,7 @@ class Dispatcher:
                 self._jobs.remove(claim.tenant, payload)
             case _GaveUp.UNSERVED:
                 self._warn_unserved(payload)
-                raise Postponed(_UNSERVED_DELAY)
+                raise Snooze(_UNSERVED_DELAY, refund=True)
             case _GaveUp.STOPPING if claim._past_hold:
                 claim.check()
         raise NotStarted

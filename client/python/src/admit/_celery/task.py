@@ -2,6 +2,7 @@
 
 import logging
 from collections.abc import Mapping
+from contextlib import suppress
 from typing import Any
 
 import celery
@@ -9,12 +10,13 @@ from celery import signals, states
 from celery.exceptions import Retry, TimeLimitExceeded, WorkerLostError
 from celery.utils.imports import symbol_by_name
 from celery.worker.state import task_ready
+from redis import RedisError
 
 from .._errors import Dead, LeaseLost, NothingFound, NotStarted, Snooze, Throttled
-from .._outcome import deciding_error, refused_permanently
+from .._outcome import caused_by_admit, deciding_error, refused_permanently
 from .attempt import Attempt
 from .jobs import Jobs, prepare_successor
-from .store import HEADER, Fate, Store
+from .store import ATTEMPTS_HEADER, HEADER, Fate, Store
 
 _BYPASS = "task {} would bypass admit; send it with queue.enqueue(tenant, task.s(...)), or drop base=queue.Task"
 
@@ -28,7 +30,7 @@ def base_task(app: celery.Celery, jobs: Jobs) -> type:
         return attempt if attempt and attempt.jobs is jobs else None
 
     class Task(app.Task):  # type: ignore[misc]  # Celery has no type annotations
-        Request = _request_class(symbol_by_name(app.Task.Request))
+        Request = _request_class(symbol_by_name(app.Task.Request), jobs.store)
         _discards = _Discards(jobs.store)  # kept here, because signals refer to their receivers weakly
 
         def __call__(self, *args: Any, **kwargs: Any) -> Any:
@@ -60,7 +62,8 @@ def base_task(app: celery.Celery, jobs: Jobs) -> type:
         def retry(self, args: Any = None, kwargs: Any = None, exc: Any = None, *more: Any, **options: Any) -> Any:
             attempt = None if self.request.called_directly else running()
             outcomes = Dead | LeaseLost | NothingFound | NotStarted | Snooze | Throttled
-            if attempt and (isinstance(deciding_error(exc), outcomes) or refused_permanently(exc)):
+            admits_own = isinstance(deciding_error(exc), outcomes) or refused_permanently(exc) or caused_by_admit(exc)
+            if attempt and admits_own:
                 raise exc  # autoretry_for=(Exception,) catches these too
             try:
                 return super().retry(args, kwargs, exc, *more, **options)
@@ -72,16 +75,30 @@ def base_task(app: celery.Celery, jobs: Jobs) -> type:
     return Task
 
 
-def _request_class(base: type) -> type:
+def _request_class(base: type, store: Store) -> type:
     class Request(base):  # type: ignore[misc]
-        """Does not report a killed process as a failure: the claim expires, and admit retries the job."""
+        """Does not report a killed process as a failure: the claim expires, and admit retries the job.
+
+        The hard time limit is an uncaught error instead. This process has no permit to release, so it marks the job
+        as reported, and the dispatcher ends it at its next claim.
+        """
+
+        _timed_out = False
 
         def on_timeout(self, soft: bool, timeout: float) -> None:
-            if soft or HEADER not in self.request_dict:
+            if soft or HEADER not in self.request_dict or self._ends_at_time_limit():
                 super().on_timeout(soft, timeout)
+
+        def _ends_at_time_limit(self) -> bool:
+            if not self._timed_out and not self.request_dict.get(ATTEMPTS_HEADER):
+                with suppress(RedisError):  # without the mark, it is retried like a crash
+                    self._timed_out = store.mark_reported(self.id)
+            return self._timed_out
 
         def on_failure(self, exc_info: Any, send_failed_event: bool = True, return_ok: bool = False) -> None:
             killed = not return_ok and issubclass(exc_info.type, WorkerLostError | TimeLimitExceeded | SystemExit)
+            if HEADER in self.request_dict and killed and issubclass(exc_info.type, TimeLimitExceeded):
+                killed = not self._ends_at_time_limit()
             if not killed or HEADER not in self.request_dict:
                 super().on_failure(exc_info, send_failed_event, return_ok)
                 return
