@@ -171,7 +171,8 @@ type AcquireRequest struct {
 	CostsIfLost map[string]int64 `protobuf:"bytes,25,rep,name=costs_if_lost,json=costsIfLost,proto3" json:"costs_if_lost,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"varint,2,opt,name=value"`
 	// The grants that the same work already has in this pool and tenant, as when a request passes two middleware limits; at
 	// most 8. A bucket that they share with this request is charged once, with the largest of their costs: what they took is
-	// deducted from this request's cost and actual cost there. Report an actual cost on one of the permits only.
+	// deducted from this request's cost and actual cost there, and in the usage ledger. Report an actual cost on one of the
+	// permits only.
 	EarlierGrants []*EarlierGrant `protobuf:"bytes,26,rep,name=earlier_grants,json=earlierGrants,proto3" json:"earlier_grants,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1095,6 +1096,7 @@ type ReleaseRequest struct {
 	// When a claimed job runs next. Required with SNOOZED, optional with DONE and NOT_STARTED, and INVALID_ARGUMENT otherwise.
 	// With NOT_STARTED the job is snoozed, and its buckets are refunded.
 	// With DONE the job stays, and its attempts start afresh; a job with `every` counts its later times from this one.
+	// Its deadline_in then counts from the new run.
 	// A cancel and the job's deadline win over it, and so does a Schedule or RunNow that arrived during the run.
 	// Ignored for a permit that is not a claim.
 	//
@@ -1293,7 +1295,8 @@ type isReleaseRequest_NextRun interface {
 }
 
 type ReleaseRequest_NextRunAt struct {
-	// A wall-clock time from 1970 to 9999. A past time means now. Times after 2261 are clamped to 2261.
+	// A wall-clock time from 1970 to 9999. A past time means now, but with DONE it stays the next claim's due_at.
+	// Times after 2261 are clamped to 2261.
 	NextRunAt *timestamppb.Timestamp `protobuf:"bytes,19,opt,name=next_run_at,json=nextRunAt,proto3,oneof"`
 }
 
