@@ -115,8 +115,11 @@ func lateTokenNode(t *testing.T) deployment {
 	node.Launch()
 	tls := client.WithTLSFiles(file("ca.crt"), "", "")
 	node.AwaitReadyWith(hangLimit, tls)
+	admin, err := client.Dial(node.Addr(), tls, client.WithToken(first))
+	check(t, err)
+	t.Cleanup(func() { _ = admin.Close() })
 	return deployment{
-		node: node.Addr(), addr: node.Addr(), admin: node.Dial(tls, client.WithToken(first)),
+		node: node.Addr(), addr: node.Addr(), admin: admin,
 		env: []string{"ADMIT_CA_CERT=" + file("ca.crt"), "ADMIT_TOKEN_FILE=" + file("token")},
 		fault: func() {
 			known, err := os.ReadFile(file("tokens"))

@@ -66,7 +66,7 @@ def fails(self, how, times=1):
         time.sleep(60)
     if how == "returns a snooze":
         return admit.Snooze(0.1, refund=True)
-    if how == "refused":
+    if how == "refused job":
         queue.enqueue("acme", echo.s(1), category="typo")
     if how == "outage":
         with admit.Client("127.0.0.1:1", retry_for=0) as unreachable:

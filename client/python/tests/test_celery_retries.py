@@ -26,7 +26,7 @@ def node(start_node: Any, tmp_path: Path) -> Any:
 @pytest.mark.usefixtures("short_ttl")
 def test_celery_decides_about_errors_and_admit_about_crashes(site: Any) -> None:
     site.start()
-    ways = "crash", "requeue", "snooze", "throttled", "returns a snooze", "refused", "outage"
+    ways = "crash", "requeue", "snooze", "throttled", "returns a snooze", "refused job", "outage"
     retried = [site.enqueue(site.fails.s(how)) for how in ways]
     # Each job, what its caller gets, and how often it runs.
     final = {

@@ -146,11 +146,11 @@ def test_a_check_caught_outside_the_loop_loses_no_job(
     assert releases(fake_cluster, handler, in_block) == f"a:{released} b:{released} c:{released} d:DONE e:DEAD"
 
 
-@pytest.mark.parametrize(("stopped", "expected"), [(1, "a:DONE b:DONE"), (2, "a:MAX_HOLD b:MAX_HOLD")])
+@pytest.mark.parametrize(("stopped", "expected"), [(1, "a:DONE b:DONE"), (2, "a:SHUTDOWN b:SHUTDOWN")])
 def test_a_batch_can_be_checked_in_another_process(fake_cluster: FakeCluster, stopped: int, expected: str) -> None:
     def handler(batch: list[admit.Claim]) -> None:
         for job in batch[:stopped]:
-            job._ask_to_stop("MAX_HOLD")
+            job._ask_to_stop("DRAINED")
         assert copy.copy(batch[0]).lost.is_set()
         with multiprocessing.get_context("spawn").Pool(1) as pool:
             pool.map_async(admit.Claim.check, batch).get(timeout=30)
@@ -170,7 +170,9 @@ def test_exit_fails_only_its_jobs(fake_cluster: FakeCluster) -> None:
     assert releases(fake_cluster, lambda _: sys.exit(2)) == "a:FAILED b:FAILED"
 
 
-@pytest.mark.parametrize(("other", "outcome"), [(admit.Snooze(9, refund=True), "NOT_STARTED"), (admit.Snooze(9), "SNOOZED")])
+@pytest.mark.parametrize(
+    ("other", "outcome"), [(admit.Snooze(9, refund=True), "NOT_STARTED"), (admit.Snooze(9), "SNOOZED")]
+)
 def test_a_group_is_refunded_only_if_no_part_used_anything(
     fake_cluster: FakeCluster, other: admit.Snooze, outcome: str
 ) -> None:
