@@ -1,5 +1,6 @@
 """Celery's retry settings in a pool that states no max_attempts, and calls that would go around admit."""
 
+import time
 from datetime import UTC, datetime, timedelta
 from pathlib import Path
 from typing import Any
@@ -51,6 +52,18 @@ def test_a_time_limit_is_an_error_of_the_task(site: Any) -> None:
     assert site.runs(key) == 1
     run("admitctl", "dead", "redrive", "jobs", "--key-prefix", key)
     until(lambda: site.runs(key) == 2)
+
+
+@pytest.mark.usefixtures("short_ttl")
+def test_a_time_limit_that_passes_in_an_outage_ends_no_job(site: Any, node: Any) -> None:
+    site.start()
+    key = site.enqueue(site.blocked.s().set(time_limit=5))
+    until(lambda: site.runs(key))
+    node.kill_group()
+    site.store.rpush("go", 1, 1)
+    time.sleep(7)  # its release is still being retried at the limit
+    site.restart_node()
+    assert site.outcome(key) == "sent"
 
 
 def test_a_refusal_spends_none_of_celerys_retries(site: Any) -> None:

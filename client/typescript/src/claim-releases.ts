@@ -49,7 +49,7 @@ export class ClaimReleases {
       const [{ results }] = await this.cluster.call('BatchRelease', { requests }, { retryForMs: this.retryForMs });
       return results;
     } catch (error) {
-      if (error instanceof RpcError && error.keepsRelease) throw error;
+      if (error instanceof RpcError && error.mayPass) throw error;
       return [];
     }
   }

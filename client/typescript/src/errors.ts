@@ -27,8 +27,8 @@ export class RpcError extends AdmitError {
       (this.code === 'INTERNAL' && !this.reason); // grpc-js reports a reset stream this way
   }
 
-  /** @internal Whether a release is sent again after this error. A node may get a rotated token later than its callers. */
-  get keepsRelease(): boolean {
+  /** @internal Like `transient`, for work that has begun. A node may get a rotated token later than its callers. */
+  get mayPass(): boolean {
     return this.transient || this.code === 'UNAUTHENTICATED';
   }
 }

@@ -98,7 +98,7 @@ export class Keeper {
       if (response.result === 'LEASE_LOST') lease.lose(new LeaseLost(false, response.lossReason));
       return response.result;
     } catch (error) {
-      const retried = error instanceof RpcError && error.keepsRelease && this.releaseLater(lease, request, error);
+      const retried = error instanceof RpcError && error.mayPass && this.releaseLater(lease, request, error);
       if (!this.cluster.closed) this.report(`releasing a permit failed; it will ${retried ? 'be retried' : 'expire'}`, error);
       return lease.lost ? 'LEASE_LOST' : undefined;
     }

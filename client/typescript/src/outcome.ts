@@ -45,7 +45,7 @@ export function refusedPermanently(error: unknown): boolean {
 /** Whether the error consists of outages of admit and refusals to schedule, and a retry would repeat no job. */
 export function causedByAdmit(error: unknown): boolean {
   return membersOf(error).every((member) =>
-    (member instanceof RpcError && member.transient) || (member instanceof LeaseLost && member.reason === 'EXPIRED') ||
+    (member instanceof RpcError && member.mayPass) || (member instanceof LeaseLost && member.reason === 'EXPIRED') ||
     (member instanceof ShedError && member.refusesJob) || (member instanceof ScheduleError && !member.repeats));
 }
 

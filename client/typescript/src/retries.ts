@@ -63,7 +63,7 @@ export class Retries {
     try {
       if (now() < until) await run();
     } catch (error) {
-      if (error instanceof RpcError && error.keepsRelease) return false;
+      if (error instanceof RpcError && error.mayPass) return false;
       if (!this.cluster.closed) this.onError(error);
     }
     return true;

@@ -57,7 +57,7 @@ test('admit retries a job after its own outage or refusal, and a returned outcom
   const { fair, serve, told } = await setUp(t, { retry });
   const unreachable = new Client('127.0.0.1:1', { retryForMs: 0, onError() {} });
   t.after(() => unreachable.close());
-  const fanOut = (dedupe) => fair.addBulk(['', 'typo'].map((category) => ({ name, data: {}, opts: { tenant, category, dedupe, delay: 3_600_000 } })));
+  const fanOut = (dedupe) => fair.addBulk(['', 'typo'].map((category) => ({ name, data: {}, opts: { tenant, category, dedupe, jobId: `child-${dedupe}-${category}`, delay: 3_600_000 } })));
   const firstRun = {
     outage: () => unreachable.take(name, { tenant }),
     refused: () => fair.add(name, {}, { tenant, category: 'typo' }),

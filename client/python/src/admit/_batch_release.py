@@ -21,6 +21,6 @@ async def release_together(
             batch, _ = await rpc.call(BatchReleaseRequest(requests=requests), retry=retry, within=within)
             return [result.response if result.HasField("response") else None for result in batch.results]
         except RpcError as error:
-            if error._keeps_release:
+            if error._may_pass:
                 raise
     return [None] * len(requests)

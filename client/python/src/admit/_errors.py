@@ -35,8 +35,8 @@ class RpcError(AdmitError):
         return self.code in ("UNAVAILABLE", "DEADLINE_EXCEEDED", "ABORTED", "CANCELLED") or self.reason == "OVERLOADED"
 
     @property
-    def _keeps_release(self) -> bool:
-        """Whether a release is sent again after this error. A node may get a rotated token later than its callers."""
+    def _may_pass(self) -> bool:
+        """Like `transient`, for work that has begun. A node may get a rotated token later than its callers."""
         return self.transient or self.code == "UNAUTHENTICATED"
 
     @property

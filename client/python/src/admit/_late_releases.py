@@ -88,7 +88,7 @@ class LateReleases:
         try:
             response = batched or (await self._rpc.call(release.request, retry=False))[0]
         except AdmitError as error:
-            if self._closed.is_set() or (isinstance(error, RpcError) and error._keeps_release):
+            if self._closed.is_set() or (isinstance(error, RpcError) and error._may_pass):
                 return False
             log.warning("releasing a permit after an outage failed: %s", error)
         else:

@@ -179,7 +179,7 @@ class Leases:
         except RpcError as failure:
             if failure.transient:
                 self.late.add(pending.values(), on_late)
-            elif failure._keeps_release:  # renewals fail too, so the leases end
+            elif failure._may_pass:  # renewals fail too, so the leases end
                 self.late.add(pending.values(), on_late, max(permit._ttl for permit in pending))
             raise
 
@@ -198,7 +198,7 @@ class Leases:
                 response, _ = await self.rpc.call(request, within=within)
                 _check_response(permit, request, response)
             except RpcError as error:
-                if error._keeps_release:
+                if error._may_pass:
                     raise
                 rejection = error
             del pending[permit]

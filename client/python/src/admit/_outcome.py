@@ -60,7 +60,7 @@ def caused_by_admit(error: BaseException | None) -> bool:
             return all(map(caused_by_admit, error.exceptions))
         case ScheduleError():
             return not error._repeats and all(map(caused_by_admit, error._errors))
-        case RpcError(transient=True) | LeaseLost(reason="EXPIRED"):
+        case RpcError(_may_pass=True) | LeaseLost(reason="EXPIRED"):
             return True
     return isinstance(error, AdmitError) and error._refuses_job
 

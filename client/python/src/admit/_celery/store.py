@@ -25,6 +25,7 @@ from .._permit import Claim
 HEADER = "admit_ticket"
 ATTEMPTS_HEADER = "admit_max_attempts"  # what the job or the policy states, or 0
 _TICKET_TTL = 600  # seconds until a ticket expires if its dispatcher has died and does not extend it
+_RUNNING_TTL = 7 * 86_400  # a crash leaves the mark behind
 
 # Task IDs can be reused, so a payload is changed only if it is still the one that was read.
 _SWAP = """
@@ -160,6 +161,14 @@ class Store:
         """Use up a ticket (see dispatcher.py) and record its fate. Return its permit, or None if it is gone."""
         permit = self._redis.eval(_TAKE, 2, f"{self._prefix}ticket:{ticket}", f"{self._prefix}taken:{ticket}", fate)
         return None if permit is None else dict(json.loads(permit))
+
+    def enter_task(self, ticket: str) -> None:
+        """Record that the task's own code runs, so that a time limit counts against it and not against admit."""
+        self._redis.set(f"{self._prefix}running:{ticket}", "", ex=_RUNNING_TTL)
+
+    def leave_task(self, ticket: str) -> bool:
+        """Undo `enter_task`, and return whether the task's code was running."""
+        return bool(self._redis.delete(f"{self._prefix}running:{ticket}"))
 
     def withdraw(self, ticket: str) -> bool:
         """Delete a ticket, and return whether no worker had taken it."""

@@ -43,7 +43,17 @@ def base_task(app: celery.Celery, jobs: Jobs) -> type:
             request.admit_attempt = None  # tells _Discards that the message reached its task, even if begin raises
             attempt = request.admit_attempt = Attempt.begin(jobs, self, ticket)
             request.admit_permit = attempt.permit
-            return attempt.run(lambda: super(Task, self).__call__(*args, **kwargs))
+
+            def body() -> Any:
+                with suppress(RedisError):
+                    jobs.store.enter_task(ticket)
+                try:
+                    return super(Task, self).__call__(*args, **kwargs)
+                finally:
+                    with suppress(RedisError):
+                        jobs.store.leave_task(ticket)
+
+            return attempt.run(body)
 
         def apply_async(
             self, args: Any = None, kwargs: Any = None, task_id: Any = None, *more: Any, **options: Any
@@ -79,8 +89,9 @@ def _request_class(base: type, store: Store) -> type:
     class Request(base):  # type: ignore[misc]
         """Does not report a killed process as a failure: the claim expires, and admit retries the job.
 
-        The hard time limit is an uncaught error instead. This process has no permit to release, so it marks the job
-        as reported, and the dispatcher ends it at its next claim.
+        The hard time limit is an uncaught error instead, unless the task was only waiting for admit to start or end
+        it. This process has no permit to release, so it marks the job as reported, and the dispatcher ends it at its
+        next claim.
         """
 
         _timed_out = False
@@ -92,7 +103,7 @@ def _request_class(base: type, store: Store) -> type:
         def _ends_at_time_limit(self) -> bool:
             if not self._timed_out and not self.request_dict.get(ATTEMPTS_HEADER):
                 with suppress(RedisError):  # without the mark, it is retried like a crash
-                    self._timed_out = store.mark_reported(self.id)
+                    self._timed_out = store.leave_task(self.request_dict[HEADER]) and store.mark_reported(self.id)
             return self._timed_out
 
         def on_failure(self, exc_info: Any, send_failed_event: bool = True, return_ok: bool = False) -> None:
