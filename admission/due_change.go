@@ -25,10 +25,12 @@ func (x *dueIndex) takeChange(e *dueJob) (*dueJob, *rerun) {
 func (s *State) changeFields(old *dueJob, r *rerun) {
 	was, extra, recur := *old, old.copyExtra(), *old.recur
 	extra.terms, recur.latest = r.spec.terms(), r.spec.CatchUpLatest && recur.every > 0
-	switch old.named() {
-	case namedByDone:
+	switch had := old.terms(); {
+	case old.named() != 0 && had.deadlineIn > 0:
+		extra.terms.startDeadline(had.deadlineAt.Add(-had.deadlineIn))
+	case old.named() == namedByDone:
 		extra.terms.startDeadline(old.first)
-	case namedBySnooze:
+	case old.named() == namedBySnooze:
 		extra.terms.startDeadline(old.firstDue())
 	}
 	e := s.queueRerun(old, r, was.first, s.replace(old, &r.spec))

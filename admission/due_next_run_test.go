@@ -103,6 +103,18 @@ func TestAChangedRecurringJobKeepsItsNextRun(t *testing.T) {
 	}
 }
 
+func TestAChangeKeepsTheDeadlineOfARunThatCatchesUp(t *testing.T) {
+	s := tell(t, PoolPolicy{})
+	report := JobSpec{Tenant: "a", Key: "report", DueAt: s.w, Every: time.Hour, DeadlineIn: 30 * time.Minute}
+	s.plan(report)
+	s.release(s.claimOne().Permit.Token, nextAt(s.w.Add(-3*time.Hour)))
+	s.release(s.claimOne().Permit.Token, snoozing(time.Minute))
+	report.MaxHold = time.Minute
+	s.plan(report)
+	s.wait(time.Minute)
+	want(t, "due at", s.claimOne().DueAt.Sub(birth), -3*time.Hour)
+}
+
 func TestANewTimingStartsARecurringJobAgain(t *testing.T) {
 	for level, change := range map[FeatureLevel]JobSpec{Level11: {Every: time.Minute}, Level10: {Every: time.Hour, MaxHold: time.Minute}} {
 		s := tellAt(t, level, PoolPolicy{})

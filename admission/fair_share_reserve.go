@@ -20,10 +20,12 @@ func (l *lane) oweReserves(o *owing) {
 			if m.depth[b.Index()] > 0 && m.scarce.Has(&b) && !o.overdrawn.Has(&b) {
 				o.reserves.Add(&b)
 			}
-		case 100*l.holds(&b) >= m.percent*b.Capacity():
+		case 100*l.holds(&b) < m.percent*b.Capacity():
+			if o.slots {
+				o.reserves.Add(&b)
+			}
+		case b.Available() <= l.reserved(&b):
 			o.overdrawn.Add(&b)
-		case o.slots:
-			o.reserves.Add(&b)
 		}
 	}
 }
@@ -33,12 +35,20 @@ func (l *lane) holds(b *limit.Bucket) int64 {
 	return b.HeldBefore(turnAt(l.rank+1, entitled)) - b.HeldBefore(turnAt(l.rank, entitled))
 }
 
-// leaveWhenOwed is leave for a bucket among the lane's owing.reserves.
+// leaveWhenOwed is leave for a bucket among the lane's owing.reserves. In a concurrent bucket, the lane goes as deep as the
+// highest lanes that leave it no room by themselves.
 func (l *lane) leaveWhenOwed(b *limit.Bucket) int64 {
-	if b.Concurrent() {
-		return 0
+	if !b.Concurrent() {
+		return max(l.reserved(b)-l.minShare.depth[b.Index()], 0)
 	}
-	return max(l.reserved(b)-l.minShare.depth[b.Index()], 0)
+	held := l.holds(b)
+	for _, above := range l.pool.lanes[:l.rank] {
+		held += above.holds(b)
+		if held >= b.Capacity()-l.reserved(b) {
+			return above.reserved(b)
+		}
+	}
+	return l.reserved(b)
 }
 
 // noteDepth records, for a lane with a min_share, that a track has taken tokens of a POOL rate.

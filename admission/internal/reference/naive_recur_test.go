@@ -120,14 +120,17 @@ func (n *naive) changeFields(p *naivePool, e *naiveEntry) {
 	if e.rerun == nil || e.claim != nil {
 		return
 	}
+	had, began := e.spec.DeadlineIn, e.extended.Add(-e.spec.DeadlineIn)
 	e.spec, e.asked, e.rerun, e.extended = e.rerun.spec, e.rerun.asked, nil, 0
 	if lane, err := p.laneOf(e.tenant, e.spec.Category); err == nil {
 		e.lane = lane
 	}
-	switch e.namedBy {
-	case admission.OutcomeDone:
+	switch {
+	case e.namedBy != 0 && had > 0:
+		e.extended = began.Add(e.spec.DeadlineIn)
+	case e.namedBy == admission.OutcomeDone:
 		e.extended = e.first.Add(e.spec.DeadlineIn)
-	case admission.OutcomeSnoozed:
+	case e.namedBy == admission.OutcomeSnoozed:
 		e.extended = e.dueAt().Add(e.spec.DeadlineIn)
 	}
 	n.seq++
