@@ -125,3 +125,16 @@ func TestANewTimingStartsARecurringJobAgain(t *testing.T) {
 		s.claimOne()
 	}
 }
+
+func TestANamedRunInThePastSkipsNothingTwice(t *testing.T) {
+	s := tell(t, PoolPolicy{})
+	s.plan(JobSpec{Tenant: "a", Key: "report", DueAt: s.w, Every: time.Hour, CatchUpLatest: true})
+	s.release(s.claimOne().Permit.Token, nextAt(s.w.Add(-time.Minute)))
+	s.wait(5 * time.Hour)
+	for _, dueAt := range []time.Duration{-time.Minute, 5*time.Hour - time.Minute} {
+		c := s.claimOne()
+		want(t, "due at", c.DueAt.Sub(birth), dueAt)
+		s.release(c.Permit.Token, with(OutcomeDone))
+	}
+	want(t, "skipped", s.pool().skipped, 4)
+}

@@ -74,8 +74,8 @@ type recurrence struct {
 const catchUp = 64
 
 // skipMissed handles the missed occurrences of a recurring job that leaves its queue to be claimed or
-// dead-lettered: it starts a catch-up or, with CatchUpLatest, jumps to the most recent one. A retry or a snooze stays
-// on its occurrence. The row must be writable.
+// dead-lettered: it starts a catch-up or, with CatchUpLatest, jumps to the most recent one. A retry, a snooze or a run that was
+// named in the past stays on its occurrence. The row must be writable.
 func (x *dueIndex) skipMissed(e *dueJob) {
 	p := e.flow().tenant.pool
 	switch r := e.recur; {
@@ -84,7 +84,7 @@ func (x *dueIndex) skipMissed(e *dueJob) {
 		next, skipped := r.startCatchUp(e.firstDue(), x.w)
 		e.recur = &next
 		p.skipped += skipped
-	case e.attempts == 0 && r.behind == 0 && e.named() != namedBySnooze:
+	case e.attempts == 0 && r.behind == 0 && e.named() != namedBySnooze && !e.namedInThePast():
 		skipped := max(x.w.Sub(e.first), 0) / r.every
 		e.first = e.first.Add(skipped * r.every)
 		e.due = max(e.due, e.first)

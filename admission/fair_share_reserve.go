@@ -35,20 +35,18 @@ func (l *lane) holds(b *limit.Bucket) int64 {
 	return b.HeldBefore(turnAt(l.rank+1, entitled)) - b.HeldBefore(turnAt(l.rank, entitled))
 }
 
-// leaveWhenOwed is leave for a bucket among the lane's owing.reserves. In a concurrent bucket, the lane goes as deep as the
-// highest lanes that leave it no room by themselves.
+// leaveWhenOwed is leave for a bucket among the lane's owing.reserves. In a concurrent bucket, what the higher lanes hold
+// counts as their reserve. That does not change while tokens are set aside for the lane, as the bucket's level does.
 func (l *lane) leaveWhenOwed(b *limit.Bucket) int64 {
 	if !b.Concurrent() {
 		return max(l.reserved(b)-l.minShare.depth[b.Index()], 0)
 	}
-	held := l.holds(b)
+	leave, unused := l.reserved(b), l.reserved(b)
 	for _, above := range l.pool.lanes[:l.rank] {
-		held += above.holds(b)
-		if held >= b.Capacity()-l.reserved(b) {
-			return above.reserved(b)
-		}
+		unused -= above.holds(b)
+		leave = min(leave, max(unused, above.reserved(b)))
 	}
-	return l.reserved(b)
+	return leave
 }
 
 // noteDepth records, for a lane with a min_share, that a track has taken tokens of a POOL rate.

@@ -114,3 +114,23 @@ func TestAnIdleReserveLeavesTheShareOfSlots(t *testing.T) {
 		wantShares(t, r.measure(limit, 30*time.Second), service{high: 80, low: 20})
 	})
 }
+
+// A flood opens the reserve of a concurrent bucket beside a middle lane, and for jobs that cost more than the reserve.
+func TestAFloodOpensTheReserve(t *testing.T) {
+	held := sharedLimit{name: "concurrent", bucket: admission.BucketPolicy{Capacity: 20, Concurrent: true}}
+	eachLimit(t, []sharedLimit{held, refilling}, func(t *testing.T, limit sharedLimit, m mode) {
+		for _, cost := range []int64{1, 4} {
+			urgent, middle, bulk := laneLoad{high, 0, time.Second, 1, 0}, laneLoad{"middle", 30, time.Second, 1, 0}, laneLoad{low, 20, time.Second, cost, 0}
+			r := newShareRun(limit, m, urgent, middle, bulk)
+			r.edit(func(p *admission.PoolPolicy) {
+				p.Lanes = []admission.LanePolicy{{Name: high}, {Name: middle.name, MinShare: 30, LeaveTokens: map[string]int64{scarce: 2}}, {Name: low, MinShare: 20}}
+			})
+			r.flood(urgent, urgent, middle, bulk)
+			r.runUntil(20 * time.Second)
+			r.measure(limit, 40*time.Second)
+			if share := r.tokens[low] / (r.tokens[high] + r.tokens[middle.name] + r.tokens[low]); share < 0.15 {
+				t.Errorf("jobs of cost %d got %.2f of the tokens, want about 0.2: %v", cost, share, r.tokens)
+			}
+		}
+	})
+}
