@@ -44,8 +44,9 @@ def test_celery_decides_about_errors_and_admit_about_crashes(site: Any) -> None:
 
 
 @pytest.mark.usefixtures("short_ttl")
-def test_a_time_limit_is_an_error_of_the_task(site: Any) -> None:
-    site.start()
+@pytest.mark.parametrize("pool", ["prefork", "gevent"])
+def test_a_time_limit_is_an_error_of_the_task(site: Any, pool: str) -> None:
+    site.start(f"--pool={pool}")
     key = site.enqueue(site.fails.s("hang"))
     assert site.outcome(key) is TimeLimitExceeded
     until(lambda: key in entries("dead", "jobs"))
@@ -55,9 +56,10 @@ def test_a_time_limit_is_an_error_of_the_task(site: Any) -> None:
 
 
 @pytest.mark.usefixtures("short_ttl")
-def test_a_time_limit_that_passes_in_an_outage_ends_no_job(site: Any, node: Any) -> None:
+@pytest.mark.parametrize("limit", ["time_limit", "soft_time_limit"])
+def test_a_time_limit_that_passes_in_an_outage_ends_no_job(site: Any, node: Any, limit: str) -> None:
     site.start()
-    key = site.enqueue(site.blocked.s().set(time_limit=5))
+    key = site.enqueue(site.blocked.s().set(**{limit: 5}))
     until(lambda: site.runs(key))
     node.kill_group()
     site.store.rpush("go", 1, 1)

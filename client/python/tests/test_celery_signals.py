@@ -38,9 +38,9 @@ def site(node, start_node, redis_url, spawn):
         )
         spawn(sys.executable, *command, "-c2", *flags, cwd=TESTS).expect(r"ready\.")
 
-    def start():
+    def start(*flags):
         spawn(sys.executable, TESTS / "celery_signals_app.py")
-        worker()
+        worker(*flags)
 
     def enqueue(signature, tenant="acme", **options):
         return site.queue.enqueue(tenant, signature.on_error(site.errback.s()), **options)

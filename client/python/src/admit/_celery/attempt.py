@@ -6,7 +6,7 @@ from collections.abc import Callable
 from functools import cached_property
 from typing import Any
 
-from celery.exceptions import Ignore, Reject, Retry, TaskPredicate
+from celery.exceptions import Ignore, Reject, Retry, SoftTimeLimitExceeded, TaskPredicate
 from redis import RedisError
 
 from .._errors import AdmitError, Dead, LeaseLost, NothingFound, NotStarted, PermitLost, Snooze, Throttled, as_ordinary
@@ -46,7 +46,7 @@ class Attempt:
             if payload is None or not permit._start_job():
                 run_blocking(leases.release([permit], NotStarted()))
                 raise Ignore("the claim expired or was cancelled")
-        except (AdmitError, RedisError) as error:
+        except (AdmitError, RedisError, SoftTimeLimitExceeded) as error:
             log.warning("job %r could not start and will be sent again: %s", task.request.id, error)
             raise Ignore from error
         return cls(jobs, task, permit, payload)
@@ -165,7 +165,7 @@ class Attempt:
     def _release(self, error: BaseException | None, on_late: OnReleased = None) -> bool:
         try:
             run_blocking(self._leases.release([self.permit], error, on_late))
-        except AdmitError as failure:
+        except (AdmitError, SoftTimeLimitExceeded) as failure:
             log.warning("releasing the claim of job %r failed: %s", self._payload.key, failure)
             return False
         return True

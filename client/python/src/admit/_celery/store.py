@@ -3,6 +3,7 @@
     job:KEY       the job's signature as JSON, with its tenant under "admit"
     ticket:ID     the permit of a claim that waits for a worker
     taken:ID      tells the dispatcher what became of that ticket
+    running:ID    exists while the code of that ticket's task runs
     reported      a set of the jobs whose callers know that they are dead
     missing       a sorted set of the jobs that are missing from admit, by when that was first seen
 

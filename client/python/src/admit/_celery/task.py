@@ -1,6 +1,7 @@
 """Hooks into a Celery worker: the task base class, and the signals for messages that never reach a task."""
 
 import logging
+import sys
 from collections.abc import Mapping
 from contextlib import suppress
 from typing import Any
@@ -50,8 +51,10 @@ def base_task(app: celery.Celery, jobs: Jobs) -> type:
                 try:
                     return super(Task, self).__call__(*args, **kwargs)
                 finally:
-                    with suppress(RedisError):
-                        jobs.store.leave_task(ticket)
+                    # gevent raises its time limit here, as a BaseException, and calls on_timeout afterwards.
+                    if isinstance(sys.exception(), Exception | LeaseLost | SystemExit | None):
+                        with suppress(RedisError):
+                            jobs.store.leave_task(ticket)
 
             return attempt.run(body)
 
