@@ -77,7 +77,9 @@ func TestEnvoyImportedTokenBudget(t *testing.T) {
 // budgetLeft reads a user's remaining tokens without taking any.
 func (tr *edgeTrial) budgetLeft(node *harness.Node, user string) int {
 	body := `{"domain": "` + budgetDomain + `", "descriptors": [{"entries": [{"key": "user", "value": "` + user + `"}], "hitsAddend": 0}]}`
-	resp, err := tr.http.Post("http://"+node.HTTPAddr()+"/json", "application/json", strings.NewReader(body))
+	req, _ := http.NewRequest(http.MethodPost, "http://"+node.HTTPAddr()+"/json", strings.NewReader(body))
+	req.Header.Set("Authorization", "Bearer "+node.AdminToken())
+	resp, err := tr.http.Do(req)
 	if err != nil {
 		tr.Fatal(err)
 	}

@@ -17,7 +17,7 @@ func TestPageStale(t *testing.T) {
 	leader := cluster.Leader()
 	node, other := cluster.Nodes[(leader+1)%3], cluster.Nodes[(leader+2)%3]
 	holdSomeBack(t, cluster.Dial())
-	runBrowser(t, python, "page_stale.py", []string{chromium, "http://" + node.HTTPAddr() + "/", dir}, map[string]func(){
+	runBrowser(t, python, "page_stale.py", []string{chromium, "http://" + node.HTTPAddr() + "/", node.AdminToken(), dir}, map[string]func(){
 		"kill two":    func() { cluster.Nodes[leader].Kill(); other.Kill() },
 		"restart one": other.Launch,
 	})

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"testing/fstest"
 
 	"github.com/admitd/admit/e2e/harness"
 )
@@ -43,6 +44,11 @@ func newNodeOperator(t *testing.T, page string) *operator {
 	}
 	node := harness.StartNode(t, filepath.Join(dir, "node"))
 	o.grpc, o.http = node.Addr(), node.HTTPAddr()
+	if page == "http.md" { // its node runs in the reader's directory
+		if err := os.CopyFS(o.dir, fstest.MapFS{"data/admin.token": {Data: []byte(node.AdminToken())}}); err != nil {
+			t.Fatal(err)
+		}
+	}
 	path := []string{filepath.Dir(harness.Binary(t, "admitctl")), filepath.Dir(harness.Binary(t, "admitd")), os.Getenv("PATH")}
 	o.shell = openTerminal(t, o.dir, "ADMIT_ADDR="+node.Addr(), "PATH="+strings.Join(path, ":"))
 	return o

@@ -185,5 +185,5 @@ func TestPageUsage(t *testing.T) {
 	node.RunOffline("restore", backup)
 	node.Launch()
 	node.AwaitReady(time.Minute)
-	runBrowser(t, python, "page_usage.py", []string{chromium, harness.Binary(t, "admitctl"), node.Addr(), "http://" + node.HTTPAddr() + "/", dir}, nil)
+	runBrowser(t, python, "page_usage.py", []string{chromium, harness.Binary(t, "admitctl"), node.Addr(), "http://" + node.HTTPAddr() + "/", node.AdminToken(), dir}, nil)
 }

@@ -68,7 +68,8 @@ type httpAPI struct {
 	interceptor grpc.UnaryServerInterceptor
 	routes      httpRoutes
 	readOnly    bool
-	adminToken  string // set only by OpenHTTPAPI
+	adminToken  string // this and openWork are set only by OpenHTTPAPI
+	openWork    bool
 	overload    *limiter.Groups
 	waits       httpWaits
 }

@@ -40,7 +40,7 @@ func (h *httpAPI) servePermissions(w http.ResponseWriter, r *http.Request) error
 	id := identityOf(ctx)
 	resp := permissionsResponse{Methods: []string{}, NeedsAdminToken: h.lacksAdminToken(ctx)}
 	for _, method := range slices.Sorted(maps.Keys(h.routes)) {
-		if resp.NeedsAdminToken && errWithoutAdminToken(ctx, method, nil) != nil {
+		if resp.NeedsAdminToken && h.errWithoutAdminToken(method, nil) != nil {
 			continue
 		}
 		if h.serves(method) && authz.CheckMethod(id.Permissions, id.Node, method) == nil {

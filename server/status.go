@@ -346,7 +346,7 @@ func writeForwardAuthError(w http.ResponseWriter, err error, badHeader bool) {
 		}
 	case codes.Unauthenticated, codes.PermissionDenied: // a 401 would blame the client's credential
 		text = "the rate limiter refused the gateway's credential; use one with role dispatcher for this pool"
-		if s.Message() == errPublished.Error() {
+		if s.Message() == errReadOnly.Error() {
 			text = "the rate limiter has no credentials, so it is read-only for a gateway; set its tokens_file, or http_read_only: false"
 		}
 	case codes.FailedPrecondition:

@@ -3,6 +3,7 @@ package main
 import (
 	"context"
 	"fmt"
+	"os"
 	"os/exec"
 	"path/filepath"
 	"strings"
@@ -63,7 +64,11 @@ var httpCalls = []httpCall{
 func (c httpCall) command(ctx context.Context, r *rig) (*exec.Cmd, error) {
 	args := []string{"--fail", "--fail-early", "--silent", "--show-error", fmt.Sprintf("http://%s/%s#[1-%d]", r.node.Web(), c.path, c.times)}
 	if c.body != "" {
-		args = append(args, "--json", c.body)
+		token, err := os.ReadFile(filepath.Join(r.node.Data(), "admin.token"))
+		if err != nil {
+			return nil, err
+		}
+		args = append(args, "--json", c.body, "--oauth2-bearer", strings.TrimSpace(string(token)))
 	}
 	return exec.CommandContext(ctx, "curl", args...), nil
 }

@@ -123,8 +123,8 @@ with sync_playwright() as playwright:
     chrome = launch(playwright, chromium)
     expect.set_options(timeout=60000)
     roles(new_page(chrome, ignore_https_errors=True))  # the test's own CA
-    fill(Api(open_url))
-    another_site_cannot_act(new_page(chrome), Api(open_url))
+    fill(Api(open_url, open_token))
+    another_site_cannot_act(new_page(chrome), Api(open_url, open_token))
     signing_in_to_an_open_node(new_page(chrome))
     print("read-only", flush=True)
     sys.stdin.readline()

@@ -1,4 +1,4 @@
-"""Looks at the web UI of a node that loses its quorum: page_stale.py CHROMIUM URL FOLDER."""
+"""Looks at the web UI of a node that loses its quorum: page_stale.py CHROMIUM URL ADMIN_TOKEN FOLDER."""
 
 import re
 import sys
@@ -9,7 +9,7 @@ from page_browser import launch, new_page, shoot
 from page_checks import run_checks, step
 from playwright.sync_api import Page, expect, sync_playwright
 
-chromium, url, folder = sys.argv[1:]
+chromium, url, admin, folder = sys.argv[1:]
 
 
 def tab(page: Page, name: str) -> None:
@@ -85,7 +85,7 @@ with sync_playwright() as playwright:
     expect.set_options(timeout=60_000)
     wrong_clock = new_page(chrome, timezone_id="UTC")
     wrong_clock.add_init_script("const now = Date.now; Date.now = () => now() + 3 * 3600e3;")
-    Api(url).schedule("fine", "later", pool="email", due_in="86400s")
+    Api(url, admin).schedule("fine", "later", pool="email", due_in="86400s")
     run_checks(
         wrong_clock,
         tenant_has_no_verdict,

@@ -1,6 +1,6 @@
 """Compares the web UI's Usage tab with admitctl, in a real Chromium.
 
-page_usage.py CHROMIUM ADMITCTL ADDR URL FOLDER. Screenshots are left in FOLDER.
+page_usage.py CHROMIUM ADMITCTL ADDR URL ADMIN_TOKEN FOLDER. Screenshots are left in FOLDER.
 """
 
 import json
@@ -12,7 +12,7 @@ from page_api import Api
 from page_browser import launch, new_page
 from playwright.sync_api import Page, expect, sync_playwright
 
-chromium, admitctl, addr, url, folder = sys.argv[1:]
+chromium, admitctl, addr, url, admin, folder = sys.argv[1:]
 MARKUP = "<img src=icon.svg>"
 
 
@@ -42,7 +42,7 @@ def shows_all_tenants(page: Page) -> None:
 def downloads_one_tenant(page: Page) -> None:
     for model in (MARKUP, "=1+1", "007", 'a,"b";=c', "MAR1", "東京"):
         fields = {"tenant": "tenant-0001", "keys": {"model": model}, "costs": {"money": 2 if model == MARKUP else 1}}
-        Api(url).call("AdmissionService/Acquire", "llm", rate_only=True, **fields)
+        Api(url, admin).call("AdmissionService/Acquire", "llm", rate_only=True, **fields)
     page.locator(".top-tenant").get_by_role("link", name="tenant-0001").click()
     expect(page.locator(".legend .key").nth(5)).to_have_text(MARKUP)
     expect(page.locator("main img")).to_have_count(0)

@@ -29,7 +29,7 @@ type Config struct {
 	// HTTPAllowedHosts are extra host names that /api/ accepts in Host and Origin headers.
 	HTTPAllowedHosts []string `yaml:"http_allowed_hosts"`
 	// HTTPReadOnly limits /api/ to the reads that the web UI needs, and turns /json and /forward-auth/ off. If it is
-	// nil, a node without credentials limits only the calls that come through a reverse proxy and lack the admin token.
+	// nil, a node without credentials refuses the writes that lack the admin token.
 	HTTPReadOnly *bool `yaml:"http_read_only"`
 	// Profiles serves pprof profiles at /debug/pprof on HTTPAddr. With authentication, only administrators
 	// may read them.

@@ -20,7 +20,7 @@ func bindNode(f *pflag.FlagSet, c *Config) {
 	f.StringVar(&c.GRPCAddr, "grpc-addr", c.GRPCAddr, "listen address of the gRPC API")
 	f.StringVar(&c.HTTPAddr, "http-addr", c.HTTPAddr, "listen address of the JSON API, the web UI, /metrics, /healthz and /readyz")
 	f.Var((*addresses)(&c.HTTPAllowedHosts), "http-allowed-hosts", "comma-separated host names that the JSON API also accepts in Host and Origin, such as a proxy's")
-	f.VarPF(optionalBool{&c.HTTPReadOnly}, "http-read-only", "", "limit the JSON API to the reads that the web UI needs (default: only through a reverse proxy, on a node without credentials)").NoOptDefVal = "true"
+	f.VarPF(optionalBool{&c.HTTPReadOnly}, "http-read-only", "", "limit the JSON API to the reads that the web UI needs (default: on a node without credentials, writes need the admin token)").NoOptDefVal = "true"
 	f.BoolVar(&c.Profiles, "profiles", c.Profiles, "serve pprof profiles at /debug/pprof on --http-addr")
 	f.StringVar(&c.PolicyFile, "policy-file", c.PolicyFile, "policy file; an edit applies at the next start or on SIGHUP (default: a sample policy)")
 	f.BoolVar(&c.HoldFeatureLevel, "hold-feature-level", c.HoldFeatureLevel, "after an upgrade, keep the data usable by the previous release until admitctl cluster upgrade is run")

@@ -15,7 +15,7 @@ import (
 
 // AdminToken is an administrator's bearer token that a node generates and keeps in its data directory. It needs no
 // setup: whoever can read the data may administer the node. A node without a tokens file has one, and requires it for
-// administrative calls over HTTP, and for writes through a reverse proxy.
+// writes over HTTP.
 type AdminToken struct {
 	File, Secret string
 	// Required means that every call needs the token. See RequireAdminToken.

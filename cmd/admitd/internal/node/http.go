@@ -25,8 +25,7 @@ import (
 //   - /healthz: 200 while the process is alive.
 //   - /readyz: 200 while the node can serve or forward calls, and otherwise 503, as when it is starting or draining.
 //   - /: the static files of the web UI, which contain no data.
-//   - /api/: the JSON API, with the same authentication as gRPC. Without any, administrative calls, and a visitor's
-//     writes, need the AdminToken.
+//   - /api/: the JSON API, with the same authentication as gRPC. Without any, writes need the AdminToken.
 //   - /forward-auth/: ShouldRateLimit for nginx, Caddy and Traefik.
 //   - /json and /healthcheck: ShouldRateLimit and /readyz as envoyproxy/ratelimit serves them.
 func (n *Node) serveHTTP(context.Context) error {

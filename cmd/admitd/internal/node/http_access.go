@@ -9,10 +9,9 @@ import (
 	"strings"
 
 	"github.com/admitd/admit/cmd/admitd/internal/config"
-	"github.com/admitd/admit/server"
 )
 
-// apiAccess decides which requests reach /api/, /json and /forward-auth/, and which of them are a visitor's.
+// apiAccess decides which requests reach /api/, /json and /forward-auth/.
 // Probes, metrics and static files are not checked, because monitors reach them under any name.
 type apiAccess struct {
 	cfg         config.Config
@@ -26,7 +25,7 @@ func (n *Node) apiHandler() http.Handler {
 	case n.cfg.HTTPReadOnly != nil && *n.cfg.HTTPReadOnly:
 		return n.server.HTTP(n.security.httpGuard)
 	case n.security.httpGuard == nil:
-		return n.server.OpenHTTPAPI(n.adminToken.Secret, n.ports.httpWaits)
+		return n.server.OpenHTTPAPI(n.adminToken.Secret, n.cfg.HTTPReadOnly != nil, n.ports.httpWaits)
 	}
 	return n.server.HTTPAPI(n.security.httpGuard, n.ports.httpWaits)
 }
@@ -42,9 +41,6 @@ func (a *apiAccess) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		forbid(w, "Host", r.Host)
 	case !a.trustedOrigin(r):
 		forbid(w, "Origin", r.Header.Get("Origin"))
-	// Only the loopback address, or a mesh, protects a node without credentials. Publishing its web UI bypasses that.
-	case a.cfg.HTTPReadOnly == nil && (!local || a.allowed(host) || a.allowedOrigin(r) || proxied(r)):
-		a.api.ServeHTTP(w, server.AsVisitor(r))
 	default:
 		a.api.ServeHTTP(w, r)
 	}
@@ -57,23 +53,8 @@ func (a *apiAccess) allowed(host string) bool {
 // trustedOrigin reports whether a request passes the cross-origin check. It also accepts an Origin
 // in http_allowed_hosts, for proxies that rewrite the Host header.
 func (a *apiAccess) trustedOrigin(r *http.Request) bool {
-	return a.crossOrigin.Check(r) == nil || a.allowedOrigin(r)
-}
-
-func (a *apiAccess) allowedOrigin(r *http.Request) bool {
 	origin, err := url.Parse(r.Header.Get("Origin"))
-	return err == nil && a.allowed(origin.Hostname())
-}
-
-// proxied reports whether a request shows signs of a reverse proxy. HTTP/1.0 counts, because older versions of nginx
-// forward with it. A proxy can leave no sign at all, so the manual publishes the web UI only with credentials.
-func proxied(r *http.Request) bool {
-	for name := range r.Header {
-		if name == "Forwarded" || name == "Via" || name == "X-Real-Ip" || strings.HasPrefix(name, "X-Forwarded-") {
-			return true
-		}
-	}
-	return !r.ProtoAtLeast(1, 1)
+	return a.crossOrigin.Check(r) == nil || (err == nil && a.allowed(origin.Hostname()))
 }
 
 func forbid(w http.ResponseWriter, header, value string) {

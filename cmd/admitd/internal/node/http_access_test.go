@@ -79,7 +79,7 @@ func TestAdministrativeCallsOverHTTPNeedTheAdminToken(t *testing.T) {
 	t.Parallel()
 	for _, mesh := range []bool{false, true} {
 		cfg := testConfig(t)
-		cfg.InsecurePlaintext = mesh
+		cfg.InsecurePlaintext, cfg.HTTPReadOnly = mesh, new(false)
 		n := startNode(t, cfg)
 		for token, admin := range map[string]int{"": 401, "wrong": 401, n.AdminToken().Secret: 200} {
 			send := func(route, body string) (int, string) {
@@ -108,22 +108,21 @@ func TestAdministrativeCallsOverHTTPNeedTheAdminToken(t *testing.T) {
 	}
 }
 
-func TestAVisitorChangesNothing(t *testing.T) {
+func TestWritesOverHTTPNeedTheAdminToken(t *testing.T) {
 	t.Parallel()
 	for _, mesh := range []bool{false, true} {
 		cfg := testConfig(t)
-		cfg.InsecurePlaintext, cfg.HTTPAllowedHosts = mesh, []string{"ui.example", "ui.localhost"}
+		cfg.InsecurePlaintext, cfg.HTTPAllowedHosts = mesh, []string{"ui.example"}
 		n := startNode(t, cfg)
 		base := "http://" + n.HTTPAddr()
-		for _, sign := range []string{
-			"Host: ui.example", "Host: ui.localhost", "Host: 192.0.2.1", "Origin: https://ui.example",
-			"Forwarded: for=192.0.2.1", "Via: 1.1 lb", "X-Real-IP: 192.0.2.1", "X-Forwarded-For: 192.0.2.1", "X-Forwarded-Port: 443",
-		} {
+		for _, sign := range []string{"Accept: */*", "Host: localhost", "Host: ui.example", "Origin: https://ui.example"} {
 			for _, c := range []struct {
 				route, body, token string
 				want               int
 			}{
 				{healthRoute, "{}", "", 200},
+				{"/api/admit.v1.PolicyService/GetPool", `{"pool": "email"}`, "", 200},
+				{acquireRoute, acquireBody, "", 401},
 				{nextDueRoute, `{"pool": "email"}`, "", 401},
 				{nextDueRoute, `{"pool": "email"}`, "wrong", 401},
 				{nextDueRoute, `{"pool": "email"}`, n.AdminToken().Secret, 200},
@@ -160,11 +159,12 @@ func TestHTTPReadOnly(t *testing.T) {
 
 func TestHTTPPollOutlastsListenerTimeouts(t *testing.T) {
 	t.Parallel()
-	srv := httptest.NewUnstartedServer(http.StripPrefix("/api", startNode(t, testConfig(t)).api.Load()))
+	n := startNode(t, testConfig(t))
+	srv := httptest.NewUnstartedServer(http.StripPrefix("/api", n.api.Load()))
 	srv.Config.ReadTimeout, srv.Config.WriteTimeout = time.Second, time.Second
 	srv.Start()
 	defer srv.Close()
-	if got, text := sendHTTP(t, srv.Client(), srv.URL+nextDueRoute, `{"pool": "email", "max_wait": "1.5s"}`); got != 200 {
+	if got, text := sendHTTP(t, srv.Client(), srv.URL+nextDueRoute, `{"pool": "email", "max_wait": "1.5s"}`, "Authorization: Bearer "+n.AdminToken().Secret); got != 200 {
 		t.Errorf("got %d %s", got, text)
 	}
 }
