@@ -100,8 +100,7 @@ func runProxy(ctx context.Context, cfg config.Proxy, load func() (config.Proxy, 
 			}
 			go onSIGHUP(func() {
 				if n != nil { // apply the policy first, because a new route may need a new pool
-					err := n.ApplyPolicyFile(ctx)
-					p.RecordReload(reload.Policy, err)
+					p.RecordReload(reload.Policy, reloadPolicy(ctx, p, n, cfg, load, log))
 				}
 				p.Reload()
 				reloadRoutes(ctx, p, cfg, load, log)
@@ -146,8 +145,11 @@ func checkStart(cfg config.Proxy) error {
 
 // checkEmbeddedNode checks the node's settings, and the routes against its policy file.
 func checkEmbeddedNode(cfg config.Proxy) error {
-	wrong := node.Check(cfg.Node())
-	loaded, _ := node.LoadPolicy(cfg.PolicyFile) // Check has reported the error
+	return errors.Join(node.Check(cfg.Node()), checkRoutesFitPolicy(cfg))
+}
+
+func checkRoutesFitPolicy(cfg config.Proxy) (wrong error) {
+	loaded, _ := node.LoadPolicy(cfg.PolicyFile) // the node reports the error
 	meters := map[string][]string{}
 	for _, pool := range loaded.Pools {
 		for _, b := range pool.Buckets {
@@ -161,6 +163,20 @@ func checkEmbeddedNode(cfg config.Proxy) error {
 		wrong = errors.Join(wrong, proxy.CheckCountable(policy.ToProto(loaded), cfg.Routes))
 	}
 	return wrong
+}
+
+// reloadPolicy applies the policy file, unless the routes that will serve under it cannot count its limits.
+func reloadPolicy(ctx context.Context, p *proxy.Proxy, n *node.Node, running config.Proxy, load func() (config.Proxy, error), log *slog.Logger) error {
+	file, err := load()
+	next, _ := running.WithRoutesOf(file)
+	if err != nil || next.Validate() != nil {
+		next.Routes = p.Routes()
+	}
+	if err := checkRoutesFitPolicy(next); err != nil {
+		log.Error("the policy file does not fit the routes; keeping the current policy", "policy_file", running.PolicyFile, "error", err)
+		return err
+	}
+	return n.ApplyPolicyFile(ctx)
 }
 
 func reloadRoutes(ctx context.Context, p *proxy.Proxy, running config.Proxy, load func() (config.Proxy, error), log *slog.Logger) {

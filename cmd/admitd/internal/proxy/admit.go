@@ -41,7 +41,6 @@ func (x *exchange) admit(ctx context.Context, first bool, use func(context.Conte
 		return refused
 	}
 	x.turn.awaitLines(ctx, first)
-	x.turn.claimInput()
 	if x.pricedOut != nil {
 		// The call reserves a place (one of the free target's max_calls) before it asks for a permit. Let one call
 		// per tenant and category do so at a time, or a tenant that gets no permits could keep every place idle.
@@ -53,15 +52,9 @@ func (x *exchange) admit(ctx context.Context, first bool, use func(context.Conte
 		}
 		defer x.search.ReturnPlace()
 	}
-	waitsHere := x.turn.waitsForWindow()
-	err := x.queue(ctx, waitsHere, use)
+	err := x.queue(ctx, use)
 	x.leavePlaceLine()
 	if shed, ok := errors.AsType[*client.ShedError](err); ok && ctx.Err() == nil {
-		if waitsHere {
-			x.search.ReturnPlace()
-			x.turn.awaitWindow(ctx)
-			return nil
-		}
 		return x.unlessFree(x.turn.overBudget(ctx, shed))
 	} else if err != nil {
 		return x.replan(err)
@@ -70,12 +63,9 @@ func (x *exchange) admit(ctx context.Context, first bool, use func(context.Conte
 }
 
 // queue asks the cluster for a permit, and runs use under it. A caller that has filled its part of the tenant's
-// queue (see poolWatcher.queued) may not wait: it gets a permit only if one is available at once, as with noWait.
-func (x *exchange) queue(ctx context.Context, noWait bool, use func(context.Context, *client.Permit) error) error {
+// queue (see poolWatcher.queued) may not wait: it gets a permit only if one is available at once.
+func (x *exchange) queue(ctx context.Context, use func(context.Context, *client.Permit) error) error {
 	work := x.work()
-	if noWait {
-		work.MaxWait = 0
-	}
 	x.search.CutsRates = work.RatePercent > 0
 	leaveQueue := func() {}
 	if x.personal {

@@ -4,14 +4,12 @@ import (
 	"cmp"
 	"context"
 	"fmt"
-	"maps"
 	"math"
 	"net/http"
 	"slices"
 
 	"github.com/admitd/admit/client"
 	"github.com/admitd/admit/cmd/admitd/internal/proxy/billing"
-	"github.com/admitd/admit/cmd/admitd/internal/proxy/provider"
 	"github.com/admitd/admit/internal/llm"
 	admitv1 "github.com/admitd/admit/proto/admit/v1"
 )
@@ -33,37 +31,11 @@ type budgetTurn struct {
 	// leaveLine leaves the budget's local queue (see lines). It is set while the call asks for all that is left of
 	// a budget.
 	leaveLine func()
-	// input predicts the call's unseen input. It is nil if no budget counts that.
-	input *inputClaim
-}
-
-// bill returns the call's bill with the unseen input that the tenant's calls so far predict.
-func (t *budgetTurn) bill() *billing.Bill { return t.plan.bill.Assuming(t.input.predict()) }
-
-// claimInput opens the call in its tenant's history, before it first asks for a permit.
-func (t *budgetTurn) claimInput() {
-	if t.input == nil && t.call.api.Kind == provider.Counted && len(t.plan.limits.meters.Budgets) > 0 {
-		t.input = t.call.route.pool.unseen.claim(historyID{t.call.caller.tenant, t.plan.scope.Model, t.plan.category, t.call.api.Background})
-	}
-}
-
-// waitsForWindow reports whether the call reserves the model's input limit, and so must not queue in the cluster. A
-// request keeps its amount there, so a burst would run a few at a time, and hold up the tenant's calls behind it.
-func (t *budgetTurn) waitsForWindow() bool {
-	return t.call.waitLeft() > 0 && t.input.predict().Unbounded && !maps.Equal(t.bill().Reservation(t.target), t.plan.bill.Reservation(t.target))
-}
-
-func (t *budgetTurn) awaitWindow(ctx context.Context) {
-	t.end()
-	t.reserved = nil
-	ctx, cancel := context.WithTimeout(ctx, t.call.waitLeft())
-	defer cancel()
-	t.input.awaitWindow(ctx)
 }
 
 func (t *budgetTurn) reservation() billing.Costs {
 	if t.reserved == nil {
-		t.reserved = t.bill().Reservation(t.target)
+		t.reserved = t.plan.bill.Reservation(t.target)
 	}
 	t.asked = t.reserved
 	return t.reserved

@@ -87,15 +87,14 @@ func TestOnlySpendingIsInsufficientQuota(t *testing.T) {
 // gatedBudget holds all calls until the gate opens, and reports their queries in order.
 func gatedBudget(t *testing.T) (*rig, chan struct{}, chan string) {
 	gate, order := make(chan struct{}), make(chan string, 5)
-	r := newRig(t, "lanes: [{name: high}, {name: low}], categories: {urgent: high}, "+oneDollar, afterWarmUp(func(w http.ResponseWriter, req *http.Request) {
+	r := newRig(t, "lanes: [{name: high}, {name: low}], categories: {urgent: high}, "+oneDollar, func(w http.ResponseWriter, req *http.Request) {
 		order <- req.URL.RawQuery
 		select {
 		case <-gate:
 		case <-t.Context().Done():
 		}
 		generating(1)(w, req)
-	})).start("provider: openai\ncategory_header: X-Category" + prices)
-	r.warmUp(completions, 8)
+	}).start("provider: openai\ncategory_header: X-Category" + prices)
 	return r, gate, order
 }
 
@@ -172,14 +171,13 @@ func TestACallWithoutMaxTokensReservesItsModelsLimit(t *testing.T) {
 	const limited = "\nprices: {big: {input: 4, output: 10, cache_read: 4, max_output_tokens: 90000}}"
 	for settings, atOnce := range map[string]int64{prices: 2, limited: 3, "default_max_tokens: 70000" + limited: 4} {
 		gate := make(chan struct{})
-		r := newRig(t, strings.Replace(oneDollar, "1000000", "3000000", 1), afterWarmUp(func(w http.ResponseWriter, req *http.Request) {
+		r := newRig(t, strings.Replace(oneDollar, "1000000", "3000000", 1), func(w http.ResponseWriter, req *http.Request) {
 			select {
 			case <-gate:
 			case <-t.Context().Done():
 			}
 			generating(1)(w, req)
-		})).start("provider: openai\n" + settings)
-		r.warmUp("/v1/responses", 8)
+		}).start("provider: openai\n" + settings)
 		var callers sync.WaitGroup
 		for range 8 {
 			callers.Go(func() { r.want(r.post("a", "/v1/responses", asking(0)), http.StatusOK, "") })

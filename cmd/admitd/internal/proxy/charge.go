@@ -73,9 +73,6 @@ func (x *exchange) settle(p *client.Permit, a *attempt, r provider.Report) {
 	if x.api.Kind == provider.Counted {
 		r.Usage = a.to.cacheHits.apply(x.caller.tenant, x.plan.scope.Model, r)
 	}
-	if x.turn.input != nil {
-		x.turn.input.record(x.api.UnseenIn(r.Total()))
-	}
 	charge := x.plan.bill.Charge(a.to.index, r)
 	r.Estimated = charge.Estimated
 	x.route.noteGuess(cmp.Or(r.Model, a.to.Model, x.api.Model()), charge)
@@ -120,13 +117,13 @@ func (x *exchange) lowering(p *client.Permit, a *attempt) func(provider.Usage) {
 	if !x.api.Streams || p.State != admitv1.PermitState_PERMIT_STATE_LIVE {
 		return nil
 	}
-	plan, turn, estimates := x.plan, x.turn, x.estimatesLoss()
+	plan, asked, estimates := x.plan, x.turn.asked, x.estimatesLoss()
 	return func(input provider.Usage) {
 		var update client.PermitUpdate
 		if estimates {
 			update = a.lossUpdate(plan)
 		}
-		x.lower(a.running, p, turn.asked, turn.bill().Lowered(a.to.index, input), update)
+		x.lower(a.running, p, asked, plan.bill.Lowered(a.to.index, input), update)
 	}
 }
 
@@ -137,7 +134,7 @@ func (x *exchange) reserveOnlyFor(ctx context.Context, p *client.Permit, target 
 	}
 	reserved := x.turn.asked
 	x.reserveFor(target)
-	x.turn.asked = x.lower(ctx, p, reserved, x.turn.bill().Reservation(target), client.PermitUpdate{})
+	x.turn.asked = x.lower(ctx, p, reserved, x.plan.bill.Reservation(target), client.PermitUpdate{})
 }
 
 // lower reduces a permit's reservation to the amounts in `to`, in the background, and returns the new reservation. It

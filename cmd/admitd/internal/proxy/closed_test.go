@@ -86,15 +86,23 @@ func TestABudgetRefusesWhatItCannotCount(t *testing.T) {
 	r.want(r.post("a", "/v1beta/models/big:generateContent", `{"tools": [{"googleSearch": {}}]}`), http.StatusBadRequest, "google_search")
 }
 
-func TestABudgetInMoneyNeedsTheRoutesProvider(t *testing.T) {
+func TestANewLimitThatTheRouteCannotCountRefusesItsCalls(t *testing.T) {
 	t.Parallel()
-	r := newRig(t, "", ok).start("")
-	r.file("policy.yaml", "pools: [{name: p, "+oneDollar+"}]")
-	if err := r.node.ApplyPolicyFile(t.Context()); err != nil {
-		t.Fatal(err)
+	const rate = "buckets: [{name: b, capacity: 3, refill: 3, period: 1h, "
+	for pool, want := range map[string]string{
+		oneDollar:                                             "set provider",
+		rate + "scope: POOL, meter: tokens}]":                 "set provider",
+		rate + "scope: KEY, key: user}]":                      "never sends",
+		rate + "scope: KEY, key: user}], enforcement: SHADOW": "",
+	} {
+		r := newRig(t, "", ok).start("")
+		r.file("policy.yaml", "pools: [{name: p, "+pool+"}]")
+		if err := r.node.ApplyPolicyFile(t.Context()); err != nil {
+			t.Fatal(err)
+		}
+		r.eventually("the proxy logs the new limit", func() bool { return strings.Contains(r.log.String(), "cannot count") })
+		r.want(r.post("a", completions, "{}"), map[bool]int{true: http.StatusOK, false: http.StatusBadRequest}[want == ""], want)
 	}
-	r.eventually("the proxy logs the new budget", func() bool { return strings.Contains(r.log.String(), "cannot count") })
-	r.want(r.post("a", completions, "{}"), http.StatusBadRequest, "provider")
 }
 
 func TestABudgetInMoneyNeedsTheCacheRates(t *testing.T) {

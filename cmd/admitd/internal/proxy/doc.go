@@ -5,8 +5,8 @@
 //   - handler.go finds its route (router.go) and tenant (caller.go, jwt.go), and parses it into a call (call.go).
 //   - owner.go checks that the stored objects that it names are its tenant's.
 //   - plan.go gives it a category and a [billing.Bill] under the pool's policy (pool.go, limits.go).
-//   - serve.go is the main loop: wait for a permit (admit.go, budget.go, unseen_input.go), make an attempt, and then
-//     respond, fail over or wait again.
+//   - serve.go is the main loop: wait for a permit (admit.go, budget.go), make an attempt, and then respond,
+//     fail over or wait again.
 //   - attempt.go sends it to the target that [targets.Search] chose (upstream.go, transport.go), and classifies the
 //     outcome.
 //   - outcome.go maps each outcome to the next step, the effect on the target (feedback.go) and the charge (charge.go).

@@ -14,8 +14,9 @@ import (
 type limits struct {
 	// lane is the rank of the category's lane, from 0 for the highest. Work without a category counts as the lowest
 	// here, although the cluster puts it in the tenant's default lane.
-	lane   int
-	meters *billing.Meters
+	lane    int
+	buckets []*admitv1.Bucket
+	meters  *billing.Meters
 	// observed maps a meter to the buckets that are updated from the provider's remaining-quota header for it. See
 	// exchange.observe.
 	observed map[string][]*admitv1.Bucket
@@ -42,7 +43,6 @@ func (p *pool) limitsOf(buckets []*admitv1.Bucket, category string) *limits {
 	l := &limits{observed: map[string][]*admitv1.Bucket{}}
 	var leasable, others int
 	var ownIsCap bool
-	var charged []*admitv1.Bucket
 	for _, b := range buckets {
 		own := slices.Contains(b.GetCategories(), category)
 		if !own && len(b.GetCategories()) > 0 {
@@ -57,7 +57,7 @@ func (p *pool) limitsOf(buckets []*admitv1.Bucket, category string) *limits {
 		if pacer := p.pacers[b.GetName()]; pacer != nil {
 			l.pacers = append(l.pacers, pacer)
 		}
-		charged = append(charged, b)
+		l.buckets = append(l.buckets, b)
 		if b.GetScope() != admitv1.Bucket_POOL {
 			continue
 		}
@@ -75,7 +75,7 @@ func (p *pool) limitsOf(buckets []*admitv1.Bucket, category string) *limits {
 			l.rates = append(l.rates, b)
 		}
 	}
-	l.meters, l.shared = billing.NewMeters(charged, p.ledger), leasable > 0 && others == 0
+	l.meters, l.shared = billing.NewMeters(l.buckets, p.ledger), leasable > 0 && others == 0
 	return l
 }
 

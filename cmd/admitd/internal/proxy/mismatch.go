@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/admitd/admit/cmd/admitd/internal/proxy/billing"
+	"github.com/admitd/admit/cmd/admitd/internal/proxy/provider"
 	"github.com/admitd/admit/cmd/admitd/internal/proxy/wildcard"
 	"github.com/admitd/admit/internal/llm"
 	admitv1 "github.com/admitd/admit/proto/admit/v1"
@@ -29,16 +30,36 @@ func CheckCountable(policy *admitv1.Policy, routes []Route) (err error) {
 // checkCountable returns an error for a bucket that the routes' calls reach, and that would never count them.
 func (p *pool) checkCountable(routes []*route) error {
 	for _, b := range p.buckets {
-		reaching := p.routesTo(b, routes)
-		countsTokens := billing.MeterOf(b) != billing.NoMeter && b.GetCharge() != admitv1.Bucket_PERMIT
-		if i := slices.IndexFunc(reaching, (*route).generic); i >= 0 && countsTokens {
-			return fmt.Errorf("provider: the bucket %q counts %s, which the route %s cannot read; set provider to openai, anthropic or gemini, or give the bucket categories that the route does not use",
-				b.GetName(), b.GetMeter(), reaching[i].name)
+		for _, r := range p.routesTo(b, routes) {
+			if err := r.checkCounts(b, p); err != nil {
+				return err
+			}
 		}
-		lacksKey := func(r *route) bool { return !r.fills(b.GetKey()) && (r.generic() || !p.records(b.GetKey())) }
-		if i := slices.IndexFunc(reaching, lacksKey); i >= 0 && b.GetKey() != "" {
-			return fmt.Errorf("keys: the bucket %q counts by the key %q, which the route %s never sends; add it to the route's keys, or give the bucket categories that the route does not use",
-				b.GetName(), b.GetKey(), reaching[i].name)
+	}
+	return nil
+}
+
+// checkCounts returns an error if a bucket would not count the route's calls.
+func (r *route) checkCounts(b *admitv1.Bucket, p *pool) error {
+	switch key := b.GetKey(); {
+	case r.generic() && billing.MeterOf(b) != billing.NoMeter && b.GetCharge() != admitv1.Bucket_PERMIT:
+		return fmt.Errorf("provider: the bucket %q counts %s, which the route %s cannot read; set provider to openai, anthropic or gemini, or give the bucket categories that the route does not use",
+			b.GetName(), b.GetMeter(), r.name)
+	case key != "" && !r.fills(key) && (r.generic() || !p.records(key)):
+		return fmt.Errorf("keys: the bucket %q counts by the key %q, which the route %s never sends; add it to the route's keys, or give the bucket categories that the route does not use",
+			b.GetName(), key, r.name)
+	}
+	return nil
+}
+
+// checkCounted refuses a call that would pass a limit uncounted. The cluster's policy can gain such a limit at any time.
+func (c *call) checkCounted(p *pool, l *limits) *refusal {
+	if p.shadow || (!c.api.Generates() && c.api.Kind != provider.Plain) {
+		return nil
+	}
+	for _, b := range l.buckets {
+		if err := c.route.checkCounts(b, p); err != nil {
+			return refuse(http.StatusBadRequest, "INVALID_FIELD", "the proxy's configuration does not fit the policy: %v", err)
 		}
 	}
 	return nil
@@ -58,7 +79,7 @@ func (w *poolWatcher) warnOfMismatch() {
 		return
 	}
 	if err := p.checkCountable(routes); err != nil {
-		w.log.Error("the pool's new policy has a limit that the proxy cannot count, so it will not start again", "pool", w.name, "error", err)
+		w.log.Error("the pool's new policy has a limit that the proxy cannot count, so it refuses the calls that reach it, and will not start again", "pool", w.name, "error", err)
 	}
 	for _, r := range routes {
 		switch prices := &r.terms.Prices; {

@@ -28,7 +28,8 @@ func (h *handler) usableModels(c *call, r *route) func(model string) bool {
 	p, noPolicy := r.policy()
 	blocked := map[string]bool{}
 	return func(model string) bool {
-		if noPolicy != nil || c.group.routeFor(model) != r {
+		mayBeAnothers := r.terms.Shared && provider.IsFineTuned(model) && !slices.Contains(r.Models, model)
+		if noPolicy != nil || c.group.routeFor(model) != r || mayBeAnothers {
 			return false
 		}
 		trial := c.on(r)
@@ -54,7 +55,7 @@ func (c *call) on(r *route) *call {
 // filterModels removes the models that the caller may not use from a target's list. It is for paths whose route is not
 // chosen by model.
 func (h *handler) filterModels(c *call, resp *http.Response) error {
-	if resp.StatusCode != http.StatusOK {
+	if resp.StatusCode != http.StatusOK || c.route.Provider == "gemini" { // Google's SDK crashes on an empty page
 		return nil
 	}
 	list, err := readModelList(resp)

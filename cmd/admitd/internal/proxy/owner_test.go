@@ -116,7 +116,7 @@ func TestOnlyItsTenantCanNameAThreadFileOrBatch(t *testing.T) {
 		{"POST", "/v1/videos", "--b\r\nContent-Disposition: form-data; name=\"input_reference[file_id]\"\r\n\r\n$\r\n--b--\r\n"},
 		{"POST", "/v1beta/models/m:generateContent", `{"contents": [{"parts": [{"fileData": {"fileUri": "` + geminiFile + `"}}]}]}`},
 		{"POST", "/v1beta/models/m:generateContent", `{"cachedContent": "cachedContents/$"}`},
-		{"POST", "/v1beta/models/m:batchGenerateContent", `{"batch": {"inputConfig": {"fileName": "files/$"}}}`},
+		{"POST", "/v1beta/models/m:batchGenerateContent", `{"batch": {"inputConfig": {"requests": {"requests": [{"request": {"cachedContent": "cachedContents/$"}}]}}}}`},
 		{"POST", "/v1beta/interactions", `{"input": [{"result": [{"uri": "` + geminiFile + `"}]}]}`},
 		{"POST", "/upload/v1beta/files", `{"file": {"name": "files/$"}}`},
 		{"GET", "/v1/files/$/content", ""},
@@ -204,4 +204,18 @@ func TestAResponseHasTagsOnlyOnTheTenantsObjects(t *testing.T) {
 	}
 	got := r.do("GET", "/v1/messages/batches/"+id, "", "X-Tenant: a", `X-Reply: {"results_url": "https://api.anthropic.com/v1/messages/batches/obj1/results"}`)
 	r.want(got, http.StatusOK, `"/v1/messages/batches/`+id+`/results"`)
+}
+
+func TestABatchInPiecesIsRefusedOnASharedAccount(t *testing.T) {
+	t.Parallel()
+	r := newRig(t, "", ok).start("provider: openai\nrefuse_uncounted: false")
+	file := "files/" + r.tagged("a", "obj1")
+	for path, body := range map[string]string{
+		"/v1/uploads":                           `{"purpose": "batch"}`,
+		"/v1beta/models/m:batchGenerateContent": `{"batch": {"input_config": {"file_name": "` + file + `"}}}`,
+		"/v1beta/openai/batches":                `{"input_file_id": "` + file + `"}`,
+	} {
+		r.want(r.post("a", path, body), http.StatusBadRequest, "uploaded in pieces")
+	}
+	r.want(r.post("a", "/v1/uploads", `{"purpose": "user_data"}`), http.StatusOK, "")
 }

@@ -1,6 +1,7 @@
 package proxy
 
 import (
+	"cmp"
 	"maps"
 	"net/http"
 	"slices"
@@ -38,7 +39,7 @@ func (c *call) planUnder(p *pool) (*plan, *refusal) {
 	case l == nil:
 		return nil, refuse(http.StatusBadRequest, "INVALID_FIELD", "the pool has no category %.128q%s", category, p.validCategories(&c.caller))
 	}
-	if refused := c.checkBudgetKeys(l); refused != nil {
+	if refused := cmp.Or(c.checkCounted(p, l), c.checkBudgetKeys(l)); refused != nil {
 		return nil, refused
 	}
 	prefix := strings.TrimSuffix(r.Path, "/")

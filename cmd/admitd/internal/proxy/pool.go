@@ -40,6 +40,7 @@ type pool struct {
 	maxActive int
 	// ledger is nil if the pool has none.
 	ledger *admitv1.UsageLedger
+	shadow bool
 }
 
 func newPool(resp *admitv1.GetPoolResponse, old pacers) *pool {
@@ -48,7 +49,8 @@ func newPool(resp *admitv1.GetPoolResponse, old pacers) *pool {
 	for _, b := range buckets {
 		p.users[b.GetName()] = new(bucketUsers)
 	}
-	if resp.GetPool().GetEnforcement() != admitv1.Pool_SHADOW {
+	p.shadow = resp.GetPool().GetEnforcement() == admitv1.Pool_SHADOW
+	if !p.shadow {
 		p.pacers, p.maxPause = newPacers(buckets, old), cmp.Or(resp.GetPool().GetMaxPause().AsDuration(), defaultMaxPause)
 		p.maxActive = int(resp.GetPool().GetMaxActive())
 	}
@@ -124,7 +126,6 @@ type poolWatcher struct {
 	timeout time.Duration
 	log     *slog.Logger
 	lines   lines
-	unseen  unseenInputs
 	// queued counts the personal calls (see call.personal) that are queued in the cluster, against
 	// limits.waiting_per_tenant.
 	queued *fairlimit.Limit

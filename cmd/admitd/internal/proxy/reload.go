@@ -69,6 +69,9 @@ func (p *Proxy) readCredentials(routes []Route) (*credentials, error) {
 	return p.handler.credentials.Load().reload(&cfg)
 }
 
+// Routes returns the routes in service.
+func (p *Proxy) Routes() []Route { return p.handler.routing.Load().configured }
+
 // SetRoutes replaces the routes for the calls that arrive from now on. It changes nothing if they need a file that has
 // never loaded successfully, or a new pool that the cluster rejects.
 func (p *Proxy) SetRoutes(ctx context.Context, routes []Route) error {

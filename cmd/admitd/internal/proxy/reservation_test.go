@@ -23,7 +23,7 @@ func (r *rig) budget(tenant string) *admitv1.Budget {
 func TestABudgetOf50RunsThirtyAgentCallsAtOnce(t *testing.T) {
 	t.Parallel()
 	begin, end := make(chan struct{}), make(chan struct{})
-	r := newRig(t, "buckets: [{name: b, scope: TENANT, money: 50.00, window: MONTH, meter: money}]", afterWarmUp(func(w http.ResponseWriter, req *http.Request) {
+	r := newRig(t, "buckets: [{name: b, scope: TENANT, money: 50.00, window: MONTH, meter: money}]", func(w http.ResponseWriter, req *http.Request) {
 		io.Copy(io.Discard, req.Body)
 		w.Header().Set("Content-Type", events)
 		for i, usage := range []string{`"message":{"usage":{"input_tokens":500,"cache_read_input_tokens":100000}}`, `"usage":{"output_tokens":300}`} {
@@ -33,16 +33,14 @@ func TestABudgetOf50RunsThirtyAgentCallsAtOnce(t *testing.T) {
 			}
 			send(w, "data: {"+usage+"}\n\n")
 		}
-	})).start("provider: anthropic\nprices: {big: {input: 5, output: 25, cache_read: 0.5, cache_write: 6.25, tiers: {fast: 6}}}")
-	r.warmUp("/v1/messages", 33)
-	before := r.budget("a").GetSpent()
+	}).start("provider: anthropic\nprices: {big: {input: 5, output: 25, cache_read: 0.5, cache_write: 6.25, tiers: {fast: 6}}}")
 	turn := `{"model": "big", "max_tokens": 32000, "stream": true, "system": [{"cache_control": {"type": "ephemeral"}, "text": "` + strings.Repeat("word", 100_000) + `"}]}`
 	var callers sync.WaitGroup
 	for range 33 {
 		callers.Go(func() { r.want(r.post("a", "/v1/messages", turn), http.StatusOK, "") })
 	}
 	r.await(31, 2)
-	if b := r.budget("a"); b.GetWaiting() != 2 || b.GetSpent() != before || b.GetReserved()/31/1000 != 1581 {
+	if b := r.budget("a"); b.GetWaiting() != 2 || b.GetSpent() != 0 || b.GetReserved()/31/1000 != 1581 {
 		t.Errorf("before the streams begin, the budget is %v", b)
 	}
 	close(begin)
@@ -50,7 +48,7 @@ func TestABudgetOf50RunsThirtyAgentCallsAtOnce(t *testing.T) {
 	r.eventually("each reserves only its reported input", func() bool { return r.budget("a").GetReserved() == 33*lowered })
 	close(end)
 	callers.Wait()
-	r.wantUsed("a", "", map[string]int64{"b": before + 33*(500*5+100_000*0.5+300*25)})
+	r.wantUsed("a", "", map[string]int64{"b": 33 * (500*5 + 100_000*0.5 + 300*25)})
 }
 
 func TestAFallbackHasItsOwnPriceAndBudget(t *testing.T) {

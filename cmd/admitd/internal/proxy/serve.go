@@ -80,7 +80,7 @@ func (x *exchange) follow(p *plan) {
 
 // reserveFor makes the next permit reserve a target's price.
 func (x *exchange) reserveFor(target int) {
-	x.turn = budgetTurn{call: x.call, plan: x.plan, target: target, input: x.turn.input}
+	x.turn = budgetTurn{call: x.call, plan: x.plan, target: target}
 }
 
 // affords reports whether the permit's reservation covers a target.
@@ -106,7 +106,6 @@ func (x *exchange) run() {
 		first = false
 	}
 	x.turn.end()
-	x.turn.input.release()
 	if !x.passedOn {
 		x.handler.recorder.write(x.call, &x.record)
 	}

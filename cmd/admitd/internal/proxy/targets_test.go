@@ -193,6 +193,24 @@ func TestALoneRouteListsOnlyUsableModels(t *testing.T) {
 	r.want(r.do(http.MethodGet, "/v1/models", "", "X-Tenant: a"), 200, `{"data":[{"context":8,"id":"gpt-a"},{"id":"whisper"}],"object":"list"}`)
 }
 
+func TestASharedAccountListsNoFineTunedModels(t *testing.T) {
+	t.Parallel()
+	all := []string{"ft:gpt:org:acme:1", "gpt", "gpt.ft-1-acme", "gpt-draft-1"}
+	r := newRig(t, "", reply(200, "application/json", string(provider.ModelList("openai", all))))
+	for route, want := range map[string][]string{
+		"provider: openai":                                     {"gpt", "gpt-draft-1"},
+		"provider: openai, models: ['*']":                      {"gpt", "gpt-draft-1"},
+		"provider: openai, models: ['*', 'ft:gpt:org:acme:1']": {"ft:gpt:org:acme:1", "gpt", "gpt-draft-1"},
+		"provider: openai, pass_credentials: true":             all,
+		"provider: gemini":                                     all,
+	} {
+		r.startWith(fmt.Sprintf("tenant_header: X-Tenant\nroutes: [{pool: p, target: %q, %s}]", r.target.URL, route))
+		if got := r.do(http.MethodGet, "/v1/models", "", "X-Tenant: a"); !slices.Equal(provider.ModelNames([]byte(got.body)), want) {
+			t.Errorf("%s: got %v, want %v", route, got, want)
+		}
+	}
+}
+
 // llama.cpp offers to keep the connection of a stream, and then closes it. Here the next call always loses that race.
 func TestAStreamsConnectionIsNotReused(t *testing.T) {
 	t.Parallel()

@@ -68,7 +68,6 @@ type Bill struct {
 	// limits are the highest of any target. Token budgets reserve them at every target, so a call that
 	// fails over needs a larger reservation only if the new target's price is higher.
 	limits provider.Limits
-	unseen provider.Unseen
 }
 
 // quote is a call's price at one target.
@@ -91,7 +90,7 @@ type quote struct {
 func New(terms *Terms, meters *Meters, call *provider.Call, prefix, path string) (*Bill, error) {
 	b := &Bill{terms: terms, meters: meters, call: call, at: make([]quote, len(terms.Targets))}
 	if call.Kind == provider.Plain {
-		return b, b.checkPlain()
+		return b, nil
 	}
 	for i, t := range terms.Targets {
 		if same := slices.Index(terms.Targets, t); same < i {
@@ -147,15 +146,8 @@ func (t *Terms) quote(target Target, asked string) (q quote) {
 	return q
 }
 
-// Assuming returns a copy whose reservations in budgets include input that the request does not show.
-func (b *Bill) Assuming(unseen provider.Unseen) *Bill {
-	next := *b
-	next.unseen = unseen
-	return &next
-}
-
 // Most returns the highest usage to assume for the call at a target. See provider.Call.Most.
-func (b *Bill) Most(target int) provider.Usage { return b.call.Most(b.at[target].limits, b.unseen) }
+func (b *Bill) Most(target int) provider.Usage { return b.call.Most(b.at[target].limits) }
 
 // Free reports whether the call has no price above 0.
 func (b *Bill) Free(target int) bool {
@@ -239,7 +231,7 @@ func (b *Bill) costs(u provider.Usage, price int64, recorded []string) Costs {
 // Reservation returns the costs to request a permit with: the call's estimate, or its maximum in a meter that a
 // budget counts.
 func (b *Bill) Reservation(target int) Costs {
-	return b.reserve(target, b.call.Expected(), b.Most(target), b.call.Most(b.limits, b.unseen), b.call.Guesses)
+	return b.reserve(target, b.call.Expected(), b.Most(target), b.call.Most(b.limits), b.call.Guesses)
 }
 
 // Expected returns the costs of the call's estimate.
@@ -249,16 +241,18 @@ func (b *Bill) Expected(target int) Costs {
 }
 
 // Lowered is like Reservation, but uses the input that the provider has reported instead of the estimate. It keeps
-// the unseen input that has not been reported yet, because a hosted tool adds its results later.
+// the rest of the model's input limit for a call whose hosted tools may add their results later.
 func (b *Bill) Lowered(target int, input provider.Usage) Costs {
 	likely := b.call.Expected()
 	likely.Usage = withOutput(input, b.call.Estimate)
 	highest := func(most provider.Usage) provider.Usage {
 		u := withOutput(input, most)
-		u[provider.Input] += max(b.call.UnseenIn(most)-b.call.UnseenIn(input), 0)
+		if b.call.ReadsMoreLater() {
+			u[provider.Input] += max(most.AllInput()-input.AllInput(), 0)
+		}
 		return u
 	}
-	return b.reserve(target, likely, highest(b.Most(target)), highest(b.call.Most(b.limits, b.unseen)), nil)
+	return b.reserve(target, likely, highest(b.Most(target)), highest(b.call.Most(b.limits)), nil)
 }
 
 func withOutput(u, of provider.Usage) provider.Usage {

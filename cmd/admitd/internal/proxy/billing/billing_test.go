@@ -57,7 +57,7 @@ func TestABudgetReservesOnlyWhatTheCallAsksFor(t *testing.T) {
 		`,"cache_control":{"type":"ephemeral"}`:        input*2.5 + 1000*10,
 		`,"cache_control":{"ttl":"5m"}`:                input*2.5 + 1000*10,
 		`,"cache_control":{"ttl":"1h"}`:                input*3 + 1000*10,
-		`,"note":"\"cache_control\":{\"ttl\":\"1h\"}"`: input*2 + 1000*10,
+		`,"user":"\"cache_control\":{\"ttl\":\"1h\"}"`: input*2 + 1000*10,
 		`,"system":"` + strings.Repeat("four", 179_999) + `"`: 225_000*4 + 1000*15, // the margin reaches the long band
 	} {
 		if got := newBill(t, fields, moneyBudget).Reservation(asAsked)[llm.MeterMoney]; got != want {
@@ -185,19 +185,17 @@ func TestACallWithoutALimitReservesItsModelsLimit(t *testing.T) {
 // The model costs 1 for input, and reads up to 200,000 tokens.
 func TestABudgetReservesUnseenInput(t *testing.T) {
 	const shown, output = 125, 10
-	call := callTo(t, "/v1/responses", `{"model": "m", "max_output_tokens": 1, "input": "`+strings.Repeat("four", 99)+`"}`)
 	for _, c := range []struct {
-		unseen                  provider.Unseen
+		fields                  string
 		reported, want, lowered int64
 	}{
-		{provider.Unseen{}, 90, shown, 90},
-		{provider.Unseen{Unbounded: true}, shown, 200_000, 200_000},
-		{provider.Unseen{Unbounded: true, Tokens: 8000}, shown, 200_000, 200_000},
-		{provider.Unseen{Tokens: 8000}, 90, shown + 10_000, 90 + 10_000},
-		{provider.Unseen{Tokens: 8000}, 7000, shown + 10_000, shown + 10_000},
-		{provider.Unseen{Unbounded: true, Tokens: 400_000}, shown, shown + 500_000, shown + 500_000}, // a tool loop reads its prompt many times
+		{`"store": true`, 90, shown, 90},
+		{`"instructions": [{"type": "input_file"}]`, 7000, 200_000, 7000},
+		{`"tools": [{"type": "mcp"}]`, 7000, 200_000, 200_000},
+		{`"previous_response_id": "resp_1"`, 300_000, 200_000, 300_000},
 	} {
-		bill := billFor(t, call, `, "max_input_tokens": 200000`, Target{}).Assuming(c.unseen)
+		call := callTo(t, "/v1/responses", `{"model": "m", "max_output_tokens": 1, "input": "`+strings.Repeat("four", 99)+`", `+c.fields+`}`)
+		bill := billFor(t, call, `, "max_input_tokens": 200000`, Target{})
 		got, lowered := bill.Reservation(0)[llm.MeterMoney], bill.Lowered(0, provider.Usage{provider.Input: c.reported})[llm.MeterMoney]
 		if got != c.want+output || lowered != c.lowered+output {
 			t.Errorf("%+v: reserves %d, and then %d", c, got, lowered)

@@ -14,16 +14,6 @@ import (
 
 const underBudget = "the pool has a budget in money, and "
 
-// checkPlain refuses a generic API's call under a budget that counts LLM tokens or money.
-func (b *Bill) checkPlain() error {
-	for meter, use := range b.meters.uses {
-		if meter != NoMeter && use.budget != "" {
-			return fmt.Errorf("the budget %s counts %s, which the proxy cannot read without the route's provider; set it to openai, anthropic or gemini", use.budget, Quantity(meter))
-		}
-	}
-	return nil
-}
-
 // checkCounted refuses a call whose model, service tier or hosted tools lack a price.
 func (b *Bill) checkCounted(q *quote, t Target) error {
 	price := q.tokens

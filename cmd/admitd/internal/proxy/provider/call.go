@@ -70,28 +70,21 @@ type Call struct {
 	// of the Unit in output. A maxTokens of 0 means no limit.
 	mostInput, prompts, maxTokens int64
 	input, output                 Unit
+	unseen                        unseenInput
 }
 
 // Limits are the most tokens that a model reads and writes in one call.
 type Limits struct{ Input, Output int64 }
 
-// Unseen is the input to assume beyond what a request shows. The zero value assumes none.
-type Unseen struct {
-	// Tokens are added to the estimate, with InputMargin.
-	Tokens int64
-	// Unbounded raises the input to at least the model's limit.
-	Unbounded bool
-}
+// ReadsMoreLater reports whether the input may grow after a stream has first reported it.
+func (c *Call) ReadsMoreLater() bool { return c.unseen == unseenAtAnyTime }
 
-// UnseenIn returns the input in a usage that exceeds the estimate plus InputMargin.
-func (c *Call) UnseenIn(u Usage) int64 { return max(u.AllInput()-c.mostInput, 0) }
-
-// Most returns the highest usage to assume: the estimated and the unseen input plus InputMargin, and the maximum output,
-// in the most expensive units that the request asks for.
-func (c *Call) Most(model Limits, unseen Unseen) (most Usage) {
-	most[c.input] = c.mostInput + unseen.Tokens + unseen.Tokens*InputMargin/100
-	if unseen.Unbounded {
-		most[c.input] = max(most[c.input], model.Input)
+// Most returns the highest usage to assume, in the most expensive units that the request asks for. The input is the
+// estimate plus InputMargin, or at least the model's limit if the request is not all text.
+func (c *Call) Most(model Limits) (most Usage) {
+	most[c.input] = c.mostInput
+	if c.unseen != noUnseenInput {
+		most[c.input] = max(c.mostInput, model.Input)
 	}
 	most[c.output] += min(cmp.Or(c.maxTokens, model.Output)*c.Choices, maxCount) * c.prompts
 	return most
@@ -191,7 +184,10 @@ func (c *Call) estimate(req *Request, r request) {
 	c.Guesses = []string{llm.MeterOutput}
 	c.Estimate[Input] = r.tokens(known.prompt...)
 	c.mostInput = c.Estimate[Input] + c.Estimate[Input]*InputMargin/100
-	c.input = inputUnit(req.Body)
+	c.input, c.unseen = inputUnit(req.Body), r.unseenInput()
+	if c.fee == searchOptions {
+		c.unseen = unseenAtAnyTime
+	}
 
 	limit, output := r.count(known.maxTokens...), Output
 	if bytes.Contains(r["modalities"], []byte(`"audio"`)) {

@@ -8,6 +8,7 @@ import (
 	"mime"
 	"mime/multipart"
 	"net/http"
+	"regexp"
 	"slices"
 	"strings"
 )
@@ -68,6 +69,11 @@ func (req *Request) ListsModels() (name string, lists bool) {
 	}
 	return strings.TrimPrefix(match[1], "/"), true
 }
+
+var fineTuned = regexp.MustCompile(`^ft:|[.:]ft-`)
+
+// IsFineTuned reports whether a model's name is that of one that OpenAI, Azure or Mistral trained on a customer's data.
+func IsFineTuned(model string) bool { return fineTuned.MatchString(model) }
 
 // FilterModels returns a list of models, in any provider's format, with only those to keep.
 func FilterModels(list []byte, keep func(model string) bool) []byte {

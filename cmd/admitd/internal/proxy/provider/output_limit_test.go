@@ -32,8 +32,8 @@ func TestLimitOutputUsesTheEndpointsOwnField(t *testing.T) {
 		if c.want == "" && got != c.body || c.want != "" && got != c.want {
 			t.Errorf("%+v: got %s", c, got)
 		}
-		if call, _ := readCall(req); c.want != "" && call.Most(Limits{Output: 99}, Unseen{})[Output] != 7 {
-			t.Errorf("%+v: the call reserves %v", c, call.Most(Limits{Output: 99}, Unseen{}))
+		if call, _ := readCall(req); c.want != "" && call.Most(Limits{Output: 99})[Output] != 7 {
+			t.Errorf("%+v: the call reserves %v", c, call.Most(Limits{Output: 99}))
 		}
 	}
 }

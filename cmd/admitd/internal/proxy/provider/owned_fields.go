@@ -100,3 +100,8 @@ func (p OwnedPath) inResponse(field, value string, deletes bool) bool {
 	}
 	return holdsID(field, value)
 }
+
+// namesGeminiBatch reports whether a field names a batch file at Gemini, whose content does not pass through the proxy.
+func namesGeminiBatch(field, value string) bool {
+	return strings.HasSuffix(field, ".inputconfig.filename") || (field == ".inputfileid" && geminiFile.MatchString(value))
+}

@@ -25,6 +25,9 @@ type NotOwnedError struct{ Field, ID string }
 
 func (e *NotOwnedError) Error() string { return fmt.Sprintf("%.64s %.128q", e.Field, e.ID) }
 
+var errUnreadBatch = errors.New("the proxy cannot check a batch file that is uploaded in pieces, and tenants share this account; " +
+	"send the requests inline, or as one file to /v1/files, within max_body_bytes")
+
 // UntagIDs replaces the ID of each owned object that the body names, also in duplicate fields. It keeps all other bytes
 // of a JSON body, and sets its ContentType if the path is that of an owned object. It fails if the request could name
 // an object in another way. The error is for the caller.
@@ -38,6 +41,9 @@ func (req *Request) UntagIDs(p OwnedPath, query string, untag Untag) error {
 	}
 	if len(req.Body) == 0 {
 		return nil
+	}
+	if strings.EqualFold(p.last, "uploads") && strings.EqualFold(strings.TrimSpace(req.Field("purpose")), "batch") {
+		return errUnreadBatch
 	}
 	var body []byte
 	kind, params, _ := mime.ParseMediaType(req.ContentType)
@@ -110,6 +116,8 @@ func (p OwnedPath) untagJSON(text []byte, envelope string, untag Untag) ([]byte,
 			}
 			open = append(open, field)
 		case !p.inRequest(field, "files/any"): // no value would be an ID here, so a long text is not copied
+		case kind == '"' && namesGeminiBatch(field, token.String()):
+			return nil, errUnreadBatch
 		case kind == '"' && token.String() != "" && p.inRequest(field, token.String()):
 			name, err := untagName(key, token.String(), untag)
 			value, _ := json.Marshal(name)

@@ -90,7 +90,7 @@ func (s *sample) response() (kind, body string) {
 // check reads the response as cut delivers it.
 func (s *sample) check(cut func(body string) io.Reader) error {
 	c := s.call()
-	if got := (sampleCall{c.Endpoint, c.Model(), c.Most(Limits{}, Unseen{}).AllOutput(), c.Streams, c.Stops()}); s.Path != "" && got != s.Call {
+	if got := (sampleCall{c.Endpoint, c.Model(), c.Most(Limits{}).AllOutput(), c.Streams, c.Stops()}); s.Path != "" && got != s.Call {
 		return fmt.Errorf("the call is %+v, want %+v", got, s.Call)
 	}
 	kind, body := s.response()

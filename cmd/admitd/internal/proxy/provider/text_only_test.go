@@ -1,0 +1,48 @@
+package provider
+
+import "testing"
+
+func TestOnlyKnownTextShowsItsSize(t *testing.T) {
+	for want, bodies := range map[unseenInput][]string{
+		noUnseenInput: {
+			`{"model": "m", "temperature": 1, "top_a": 0.1, "previous_response_id": null, "mcp_servers": [ ], "prompt": [[1, 2]]}`,
+			`{"messages": [{"name": "ann", "role": "user", "content": "a {\"type\": \"image\"}"}, {"role": "assistant", "audio": null,
+				"tool_calls": [{"id": "1", "type": "function", "function": {"name": "f"}}]}], "tools": [{"type": "function"}]}`,
+			`{"system": [{"type": "text", "text": "a", "cache_control": {"type": "ephemeral"}}], "tools": [{"input_schema": {}}, {"type": "bash_20250124"}],
+				"messages": [{"role": "user", "output_config": {"effort": "high"}, "content": [{"type": "tool_use", "id": "1", "input": {"type": "image"}},
+				{"type": "tool_result", "tool_use_id": "1", "content": [{"type": "text", "text": "a"}]}]}]}`,
+			`{"input": [{"id": "rs_1", "type": "reasoning", "summary": [], "encrypted_content": "x"}, {"type": "function_call_output", "output": "a"}]}`,
+			`{"contents": [{"parts": [{"text": "a"}, {"functionResponse": {"id": "1", "name": "f", "response": {"fileData": {"a": 1}}}}]}],
+				"tools": {"functionDeclarations": [{"name": "f"}], "googleSearch": null}}`,
+			`{"input": [{"type": "additional_tools", "id": "1", "tools": [{"type": "namespace", "tools": [{"type": "custom"}]}]}], "client_metadata": {"a": "b"}}`,
+			`{"requests": [{"model": "m", "content": {"parts": [{"text": "a"}]}}]}`,
+			`{"messages": [{"role": "user", "content": [{"toolResult": {"toolUseId": "1", "content": [{"json": {"a": 1}}]}}]}], "toolConfig": {"tools": [{"toolSpec": {}}]}}`,
+		},
+		unseenAtStart: {
+			`{"messages": [{"role": "user", "content": [{"type": "text", "text": "a"}, {"type": "hologram"}]}]}`,
+			`{"messages": [{"role": "user", "content": [{"type": "tool_result", "content": [{"type": "document"}]}]}]}`,
+			`{"messages": [{"role": "user", "content": [{"image_url": "https://example.com/a.png"}]}]}`,
+			`{"messages": [{"role": "user", "images": ["AAAA"]}]}`,
+			`{"messages": [{"role": "assistant", "audio": {"id": "audio_1"}}]}`,
+			`{"input": [{"id": "msg_1", "type": null}]}`,
+			`{"prompt": {"id": "pmpt_1"}}`,
+			`{"contents": [{"parts": [{"fileData": {"fileUri": "files/1"}}]}]}`,
+			`{"contents": [{"parts": [{"functionResponse": {"name": "f", "parts": [{"inlineData": {"data": "AAAA"}}]}}]}]}`,
+		},
+		unseenAtAnyTime: {
+			`{"input": "a", "conversation": "conv_1"}`,
+			`{"messages": [], "thread": {"previous_message_id": "msg_1"}}`,
+			`{"input": "a", "tools": [{"type": "function"}, {"type": "oracle"}]}`,
+			`{"input": [{"type": "additional_tools", "tools": [{"type": "web_search"}]}]}`,
+			`{"contents": [], "tools": [{"functionDeclarations": [], "urlContext": {}}]}`,
+			`{"messages": [], "toolConfig": {"tools": [{"systemTool": {"name": "grounding"}}]}}`,
+		},
+	} {
+		for _, body := range bodies {
+			r, err := parseRequest([]byte(body))
+			if got := r.unseenInput(); got != want || err != nil {
+				t.Errorf("got %d and %v, want %d for %s", got, err, want, body)
+			}
+		}
+	}
+}
