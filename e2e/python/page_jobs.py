@@ -154,7 +154,7 @@ def pages_and_goes_back(page: Page) -> None:
     shoot(page, folder, "search")
     page.go_back()
     expect(page.get_by_label("Key starts with")).to_have_value("mail-")
-    page.get_by_label("Find a job by key").fill(MARKUP)
+    page.get_by_label("Find a job by key").fill(MARKUP + "€")  # no key has that symbol
     page.keyboard.press("Enter")
     expect(page.locator(".list [role=alert]")).to_contain_text("key_prefix")
     page.goto(url + "#gone%/dead")
