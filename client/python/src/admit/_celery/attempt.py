@@ -136,7 +136,7 @@ class Attempt:
             entry = self.jobs.entry(self.permit.tenant, self._payload.key)
             last = entry is not None and (permanent or entry.attempts >= entry.max_attempts)
             return last and self.jobs.store.mark_reported(self._payload.key)
-        except AdmitError, RedisError:
+        except AdmitError, RedisError, SoftTimeLimitExceeded:
             return False
 
     def _not_over(self, cause: Exception) -> Exception:
