@@ -169,7 +169,7 @@ func checkRoutesFitPolicy(cfg config.Proxy) (wrong error) {
 func reloadPolicy(ctx context.Context, p *proxy.Proxy, n *node.Node, running config.Proxy, load func() (config.Proxy, error), log *slog.Logger) error {
 	file, err := load()
 	next, _ := running.WithRoutesOf(file)
-	if err != nil || next.Validate() != nil {
+	if err != nil || next.Validate() != nil || proxy.Check(next.Config) != nil {
 		next.Routes = p.Routes()
 	}
 	if err := checkRoutesFitPolicy(next); err != nil {

@@ -53,6 +53,8 @@ func TestATeamsAgentsRunAtOnce(t *testing.T) {
 	} {
 		t.Run(agent, func(t *testing.T) {
 			operator := startProxy(t, gathering(t, c.provider))
+			// A tenth of the page's budget fits six calls only if the proxy knows them to be text.
+			operator.run(t, "admitctl --token-file data/admin.token tenant update agents payments --bucket budget:money=50.00")
 			var agents sync.WaitGroup
 			for range agentsAtOnce {
 				developer := operator.developer(t, "payments")

@@ -148,7 +148,8 @@ func (r request) unreportedFee(path string) string {
 }
 
 func (r request) likelyUsage() Usage {
-	return Usage{Input: r.tokens(known.prompt...), Output: min(cmp.Or(r.count(known.maxTokens...), typicalOutput), typicalOutput)}
+	input, _ := r.tokens(known.prompt...)
+	return Usage{Input: input, Output: min(cmp.Or(r.count(known.maxTokens...), typicalOutput), typicalOutput)}
 }
 
 // likelyUsageIfPrompted returns nil for a request whose work is in a file, such as a fine-tuning job.
@@ -182,12 +183,15 @@ func (r request) likelyBatchUsage() map[string]Usage {
 
 func (c *Call) estimate(req *Request, r request) {
 	c.Guesses = []string{llm.MeterOutput}
-	c.Estimate[Input] = r.tokens(known.prompt...)
-	c.mostInput = c.Estimate[Input] + c.Estimate[Input]*InputMargin/100
-	c.input, c.unseen = inputUnit(req.Body), r.unseenInput()
+	input, encrypted := r.tokens(known.prompt...)
+	c.Estimate[Input], c.input, c.unseen = input, inputUnit(req.Body), r.unseenInput()
 	if c.fee == searchOptions {
 		c.unseen = unseenAtAnyTime
 	}
+	if c.unseen == noUnseenInput { // so its blobs are encrypted text
+		input += encrypted + r.schemaTokens()
+	}
+	c.mostInput = input + input*InputMargin/100
 
 	limit, output := r.count(known.maxTokens...), Output
 	if bytes.Contains(r["modalities"], []byte(`"audio"`)) {

@@ -26,7 +26,7 @@ type NotOwnedError struct{ Field, ID string }
 func (e *NotOwnedError) Error() string { return fmt.Sprintf("%.64s %.128q", e.Field, e.ID) }
 
 var errUnreadBatch = errors.New("the proxy cannot check a batch file that is uploaded in pieces, and tenants share this account; " +
-	"send the requests inline, or as one file to /v1/files, within max_body_bytes")
+	"send the requests inline, or at OpenAI as one file to /v1/files, within max_body_bytes")
 
 // UntagIDs replaces the ID of each owned object that the body names, also in duplicate fields. It keeps all other bytes
 // of a JSON body, and sets its ContentType if the path is that of an owned object. It fails if the request could name

@@ -123,18 +123,20 @@ func (r request) prompts() int64 {
 
 func isDigit(b byte) bool { return b >= '0' && b <= '9' }
 
-// tokens estimates the tokens in some fields from their decoded size, or counts those that are arrays of tokens.
-func (r request) tokens(names ...string) int64 {
-	var size int
+// tokens estimates the tokens in some fields from their decoded size, or counts those that are arrays of tokens. hidden
+// are the further tokens that their inline blobs would have if they were text.
+func (r request) tokens(names ...string) (likely, hidden int64) {
+	var size, blobs int
 	for _, name := range names {
 		field := r[name]
 		if first := bytes.TrimLeft(field, "[ \t\r\n"); len(first) > 0 && isDigit(first[0]) && !bytes.Contains(field, []byte{'"'}) {
 			size += bytesPerToken * bytes.Count(field, []byte{','})
 		} else {
-			size += len(field) - excess(name, field)
+			escapes, cut := excess(name, field)
+			size, blobs = size+len(field)-escapes-cut, blobs+cut
 		}
 	}
-	return int64(size/bytesPerToken + 1)
+	return int64(size/bytesPerToken + 1), int64(blobs / bytesPerToken)
 }
 
 // blobKeys are the fields that hold an inline image or file, or encrypted reasoning.
@@ -145,12 +147,12 @@ var blobKeys = map[string]bool{
 
 // excess returns how many bytes of a field's JSON should not count as text: the overhead of escapes, and the part of
 // each inline blob beyond blobTokens. The JSON must be valid.
-func excess(name string, rest []byte) (n int) {
+func excess(name string, rest []byte) (escapes, blobs int) {
 	key, inList := []byte(name), false
 	for first := true; ; first = false {
 		before, after, found := bytes.Cut(rest, []byte{'"'})
 		if !found {
-			return n
+			return escapes, blobs
 		}
 		end, size := measureString(after)
 		text := after[:end]
@@ -159,9 +161,9 @@ func excess(name string, rest []byte) (n int) {
 		inList = (isValue && string(gap) == "[") || (inList && string(gap) == ",")
 		if size > blobTokens*bytesPerToken && blobKeys[string(key)] && ((isValue && len(gap) == 0) || inList) &&
 			!bytes.Contains(text, []byte(" ")) && !bytes.Contains(text, []byte(`\n`)) {
-			size = blobTokens * bytesPerToken
+			blobs += size - blobTokens*bytesPerToken
 		}
-		n, rest = n+len(text)-size, after[end+1:]
+		escapes, rest = escapes+len(text)-size, after[end+1:]
 		if !inList {
 			key = text
 		}

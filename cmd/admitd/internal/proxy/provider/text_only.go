@@ -24,7 +24,7 @@ const (
 var (
 	// contentFields hold messages or their parts, at the top of a request or inside another such field.
 	contentFields = setOf(`messages input instructions prompt suffix system systemInstruction system_instruction contents requests
-		content parts output summary toolResult functionResponse function_response`)
+		content parts output result summary toolResult functionResponse function_response`)
 	// settings are the other top-level fields that name no input. Numbers and booleans need no entry.
 	settings = setOf(`model user stop stop_sequences response_format tools tool_choice functions function_call stream_options logit_bias
 		metadata client_metadata modalities audio prediction reasoning reasoning_effort verbosity text include truncation service_tier
@@ -32,18 +32,22 @@ var (
 		thinking output_config output_format context_management cache_control speed inference_geo diagnostics anthropic_version anthropic_beta
 		generationConfig generation_config safetySettings safety_settings toolConfig tool_config labels taskType task_type title serviceTier
 		inferenceConfig additionalModelRequestFields performanceConfig requestMetadata outputConfig
-		format options keep_alive think chat_template_kwargs`)
+		format options keep_alive think chat_template_kwargs moderation storage_routing access_programs compaction usage
+		embedContentConfig response_mime_type response_modalities additionalModelResponseFieldPaths`)
+	// schemaFields are the settings that can hold text for the model, such as the schema of its answer.
+	schemaFields = strings.Fields("response_format text output_config output_format generationConfig generation_config outputConfig format chat_template_kwargs")
 	// textKinds are the values of "type" for a message, an item or a part.
 	textKinds = setOf(`message text input_text output_text summary_text reasoning_text refusal reasoning thinking redacted_thinking compaction
 		tool_use tool_result tool_reference function_call function_call_output custom_tool_call custom_tool_call_output
 		local_shell_call local_shell_call_output apply_patch_call apply_patch_call_output tool_search_call tool_search_output
-		additional_tools function_result thought user_input model_output`)
+		shell_call shell_call_output search_result additional_tools function_result thought user_input model_output`)
 	// textFields of a message or a part are read as they are written, whatever they hold.
 	textFields = setOf(`text input arguments action operation tool_calls function_call functionCall toolUse response json tools caller
+		provider_specific_fields extra_content parsed outcome environment
 		annotations citations logprobs thinking_blocks reasoning_details reasoningContent thoughtSignature thought_signature
 		output_config cache_control cachePoint prompt_cache_breakpoint metadata internal_chat_message_metadata_passthrough model taskType task_type title`)
 	// callerTools begin the types of the built-in tools that the caller runs.
-	callerTools = []string{"namespace", "local_shell", "apply_patch", "bash_", "text_editor_", "computer", "memory_"}
+	callerTools = []string{"namespace", "local_shell", "apply_patch", "bash_", "text_editor_", "computer", "memory_", "wait_"}
 )
 
 func setOf(names string) map[string]bool {
@@ -68,6 +72,13 @@ func (r request) unseenInput() (unseen unseenInput) {
 		return unseenAtAnyTime
 	}
 	return unseen
+}
+
+func (r request) schemaTokens() (n int64) {
+	for _, name := range schemaFields {
+		n += int64(len(r[name]) / bytesPerToken)
+	}
+	return n
 }
 
 // isBlank reports whether a JSON value can name nothing: it is empty, null, a number or a boolean.
@@ -95,13 +106,14 @@ func readText(d *jsontext.Decoder, known bool) bool {
 }
 
 func readTextObject(d *jsontext.Decoder, known bool) bool {
-	var hasOtherStrings bool
+	var hasOtherStrings, isReasoning, hasContent bool
 	for d.PeekKind() != '}' {
 		token, err := d.ReadToken()
 		if err != nil {
 			return false
 		}
 		name := token.String()
+		hasContent = hasContent || (d.PeekKind() != 'n' && (name == "content" || name == "encrypted_content"))
 		if contentFields[name] && !textFields[name] {
 			if !readText(d, name == "toolResult" || strings.HasPrefix(name, "function")) {
 				return false
@@ -116,13 +128,13 @@ func readTextObject(d *jsontext.Decoder, known bool) bool {
 		case value[0] != '"', name == "type" && !textKinds[string(value[1:len(value)-1])]:
 			return false
 		case name == "type" || name == "role":
-			known = true
+			known, isReasoning = true, isReasoning || string(value) == `"reasoning"`
 		default:
 			hasOtherStrings = true
 		}
 	}
 	_, _ = d.ReadToken()
-	return known || !hasOtherStrings
+	return (known || !hasOtherStrings) && (hasContent || !isReasoning) // without content, the reasoning is stored
 }
 
 // mayBeHosted reports whether an entry of a request's tools is not known to be one that the caller runs.

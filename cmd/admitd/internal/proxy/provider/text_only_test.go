@@ -1,12 +1,15 @@
 package provider
 
-import "testing"
+import (
+	"strings"
+	"testing"
+)
 
 func TestOnlyKnownTextShowsItsSize(t *testing.T) {
 	for want, bodies := range map[unseenInput][]string{
 		noUnseenInput: {
 			`{"model": "m", "temperature": 1, "top_a": 0.1, "previous_response_id": null, "mcp_servers": [ ], "prompt": [[1, 2]]}`,
-			`{"messages": [{"name": "ann", "role": "user", "content": "a {\"type\": \"image\"}"}, {"role": "assistant", "audio": null,
+			`{"messages": [{"name": "ann", "role": "user", "content": "a {\"type\": \"image\"}"}, {"role": "assistant", "audio": null, "provider_specific_fields": {"refusal": null},
 				"tool_calls": [{"id": "1", "type": "function", "function": {"name": "f"}}]}], "tools": [{"type": "function"}]}`,
 			`{"system": [{"type": "text", "text": "a", "cache_control": {"type": "ephemeral"}}], "tools": [{"input_schema": {}}, {"type": "bash_20250124"}],
 				"messages": [{"role": "user", "output_config": {"effort": "high"}, "content": [{"type": "tool_use", "id": "1", "input": {"type": "image"}},
@@ -25,6 +28,7 @@ func TestOnlyKnownTextShowsItsSize(t *testing.T) {
 			`{"messages": [{"role": "user", "images": ["AAAA"]}]}`,
 			`{"messages": [{"role": "assistant", "audio": {"id": "audio_1"}}]}`,
 			`{"input": [{"id": "msg_1", "type": null}]}`,
+			`{"input": [{"id": "rs_1", "type": "reasoning", "summary": [], "encrypted_content": null}]}`,
 			`{"prompt": {"id": "pmpt_1"}}`,
 			`{"contents": [{"parts": [{"fileData": {"fileUri": "files/1"}}]}]}`,
 			`{"contents": [{"parts": [{"functionResponse": {"name": "f", "parts": [{"inlineData": {"data": "AAAA"}}]}}]}]}`,
@@ -43,6 +47,19 @@ func TestOnlyKnownTextShowsItsSize(t *testing.T) {
 			if got := r.unseenInput(); got != want || err != nil {
 				t.Errorf("got %d and %v, want %d for %s", got, err, want, body)
 			}
+		}
+	}
+}
+
+func TestABudgetCountsSchemasAndEncryptedText(t *testing.T) {
+	long := strings.Repeat("word", 50_000)
+	for _, body := range []string{
+		`{"input": "a", "text": {"format": {"schema": {"description": "` + long + `"}}}}`,
+		`{"input": [{"type": "compaction", "encrypted_content": "` + long + `"}]}`,
+	} {
+		c, err := readCall(&Request{Method: "POST", Path: "/v1/responses", Body: []byte(body)})
+		if got := c.Most(Limits{Input: 1e6})[Input]; got/100 != 625 || err != nil {
+			t.Errorf("%.50s reserves %d, with %v; want 50,000 and the margin", body, got, err)
 		}
 	}
 }
