@@ -56,7 +56,7 @@ def echo(self, value):
     return [value, self.request.admit_permit.tenant]
 
 
-@task(time_limit=3)
+@task
 def fails(self, how, times=1):
     if ran(self) > times:
         return "sent"

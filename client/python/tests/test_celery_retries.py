@@ -47,12 +47,19 @@ def test_celery_decides_about_errors_and_admit_about_crashes(site: Any) -> None:
 @pytest.mark.parametrize("pool", ["prefork", "gevent"])
 def test_a_time_limit_is_an_error_of_the_task(site: Any, pool: str) -> None:
     site.start(f"--pool={pool}")
-    key = site.enqueue(site.fails.s("hang"))
+    key = site.enqueue(site.fails.s("hang").set(time_limit=5))
     assert site.outcome(key) is TimeLimitExceeded
     until(lambda: key in entries("dead", "jobs"))
     assert site.runs(key) == 1
     run("admitctl", "dead", "redrive", "jobs", "--key-prefix", key)
     until(lambda: site.runs(key) == 2)
+
+
+@pytest.mark.usefixtures("short_ttl")
+def test_a_crash_before_a_time_limit_is_retried(site: Any) -> None:
+    site.start()
+    key = site.enqueue(site.fails.s("crash").set(time_limit=3))
+    assert (site.outcome(key), site.runs(key)) == ("sent", 2)
 
 
 @pytest.mark.usefixtures("short_ttl")

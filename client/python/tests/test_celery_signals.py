@@ -73,14 +73,13 @@ def test_only_the_last_attempt_is_a_failure(site, short_ttl):
     # It goes first: behind busy workers its message would be sent again, and each copy fails in before_start.
     refused = site.enqueue(site.echo.s("refused"))
     site.outcome(refused)
-    retried = [
-        site.enqueue(site.fails.s(how)) for how in ("error", "throttled", "not started", "requeue", "crash", "hang")
-    ]
+    retried = [site.enqueue(site.fails.s(how)) for how in ("error", "throttled", "not started", "requeue", "crash")]
+    retried.append(site.enqueue(site.fails.s("hang").set(time_limit=5)))
     # Each job, what its caller gets, and how often it runs.
     final = {
         site.enqueue(site.fails.s("error", 9), max_attempts=2): (OSError, 2),
         site.enqueue(site.fails.s("crash", 9), max_attempts=2): (admit.Dead, 2),
-        site.enqueue(site.fails.s("hang", 9), max_attempts=1): (admit.Dead, 1),
+        site.enqueue(site.fails.s("hang", 9).set(time_limit=5), max_attempts=1): (admit.Dead, 1),
         site.enqueue(site.fails.s("dead")): (admit.Dead, 1),
         site.enqueue(site.fails.s("reject")): (admit.Dead, 1),
         site.enqueue(site.retries.s(0)): (OSError, 3),

@@ -3,7 +3,7 @@
     job:KEY       the job's signature as JSON, with its tenant under "admit"
     ticket:ID     the permit of a claim that waits for a worker
     taken:ID      tells the dispatcher what became of that ticket
-    running:ID    exists while the code of that ticket's task runs
+    running:ID    the ID of the process that runs the code of that ticket's task
     reported      a set of the jobs whose callers know that they are dead
     missing       a sorted set of the jobs that are missing from admit, by when that was first seen
 
@@ -12,6 +12,7 @@ Different SDK versions share these keys, so fields may be added to their formats
 
 import hashlib
 import json
+import os
 import uuid
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from enum import StrEnum
@@ -165,11 +166,11 @@ class Store:
 
     def enter_task(self, ticket: str) -> None:
         """Record that the task's own code runs, so that a time limit counts against it and not against admit."""
-        self._redis.set(f"{self._prefix}running:{ticket}", "", ex=_RUNNING_TTL)
+        self._redis.set(f"{self._prefix}running:{ticket}", os.getpid(), ex=_RUNNING_TTL)
 
-    def leave_task(self, ticket: str) -> bool:
-        """Undo `enter_task`, and return whether the task's code was running."""
-        return bool(self._redis.delete(f"{self._prefix}running:{ticket}"))
+    def leave_task(self, ticket: str) -> int:
+        """Undo `enter_task`. Return the ID of the process that was running the task's code, or 0."""
+        return int(self._redis.getdel(f"{self._prefix}running:{ticket}") or 0)
 
     def withdraw(self, ticket: str) -> bool:
         """Delete a ticket, and return whether no worker had taken it."""

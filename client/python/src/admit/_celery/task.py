@@ -1,6 +1,7 @@
 """Hooks into a Celery worker: the task base class, and the signals for messages that never reach a task."""
 
 import logging
+import os
 import sys
 from collections.abc import Mapping
 from contextlib import suppress
@@ -106,7 +107,9 @@ def _request_class(base: type, store: Store) -> type:
         def _ends_at_time_limit(self) -> bool:
             if not self._timed_out and not self.request_dict.get(ATTEMPTS_HEADER):
                 with suppress(RedisError):  # without the mark, it is retried like a crash
-                    self._timed_out = store.leave_task(self.request_dict[HEADER]) and store.mark_reported(self.id)
+                    # Celery takes seconds to notice a crash, and lets the time limit pass meanwhile.
+                    running = _is_alive(store.leave_task(self.request_dict[HEADER]))
+                    self._timed_out = running and store.mark_reported(self.id)
             return self._timed_out
 
         def on_failure(self, exc_info: Any, send_failed_event: bool = True, return_ok: bool = False) -> None:
@@ -121,6 +124,13 @@ def _request_class(base: type, store: Store) -> type:
             self.acknowledge()
 
     return Request
+
+
+def _is_alive(pid: int) -> bool:
+    """Whether `pid` is this process, or a child that has not ended."""
+    with suppress(ChildProcessError):
+        return pid == os.getpid() or (pid > 0 and not os.waitid(os.P_PID, pid, os.WEXITED | os.WNOHANG | os.WNOWAIT))
+    return False
 
 
 class _Discards:
