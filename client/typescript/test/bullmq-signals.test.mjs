@@ -23,7 +23,7 @@ test('callers hear of a job once, when it is over', { skip }, async (t) => {
     broken: [() => fail(new Error('down')), 3, 'failed: down'],
     unrecoverable: [() => fail(new UnrecoverableError('card declined')), 1, 'failed: card declined'],
     permanent: [() => fail(new Dead('no such user')), 1, 'failed: no such user'],
-    refused: [() => fail(new ShedError({ status: 'SHED', reason: 'NEVER_GRANTABLE' })), 1, 'failed: not admitted: NEVER_GRANTABLE'],
+    refused: [() => fail(new ShedError({ status: 'SHED', reason: 'NEVER_GRANTABLE' })), 3, 'failed: not admitted: NEVER_GRANTABLE'],
     nothing: [(job, n) => (n > 1 ? 'again' : fail(new NothingFound())), 1, undefined],
     throttled: [(job, n) => (n < 2 ? fail(new Throttled()) : job.attemptsMade), 2, 0],
     rateLimited: [(job, n) => (n < 5 ? queue.rateLimit(200).then(() => fail(Worker.RateLimitError())) : job.attemptsMade), 5, 0],
