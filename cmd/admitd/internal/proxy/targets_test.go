@@ -196,7 +196,6 @@ func TestALoneRouteListsOnlyUsableModels(t *testing.T) {
 func TestASharedAccountListsNoFineTunedModels(t *testing.T) {
 	t.Parallel()
 	all := []string{"ft:gpt:org:acme:1", "gpt", "gpt.ft-1-acme", "gpt-draft-1"}
-	r := newRig(t, "", reply(200, "application/json", string(provider.ModelList("openai", all))))
 	for route, want := range map[string][]string{
 		"provider: openai":                                     {"gpt", "gpt-draft-1"},
 		"provider: openai, models: ['*']":                      {"gpt", "gpt-draft-1"},
@@ -204,6 +203,7 @@ func TestASharedAccountListsNoFineTunedModels(t *testing.T) {
 		"provider: openai, pass_credentials: true":             all,
 		"provider: gemini":                                     all,
 	} {
+		r := newRig(t, "", reply(200, "application/json", string(provider.ModelList("openai", all))))
 		r.startWith(fmt.Sprintf("tenant_header: X-Tenant\nroutes: [{pool: p, target: %q, %s}]", r.target.URL, route))
 		if got := r.do(http.MethodGet, "/v1/models", "", "X-Tenant: a"); !slices.Equal(provider.ModelNames([]byte(got.body)), want) {
 			t.Errorf("%s: got %v, want %v", route, got, want)
