@@ -35,7 +35,8 @@ var (
 		format options keep_alive think chat_template_kwargs moderation storage_routing access_programs compaction usage
 		embedContentConfig response_mime_type response_modalities additionalModelResponseFieldPaths`)
 	// schemaFields are the settings that can hold text for the model, such as the schema of its answer.
-	schemaFields = strings.Fields("response_format text output_config output_format generationConfig generation_config outputConfig format chat_template_kwargs")
+	schemaFields = strings.Fields(`response_format text output_config output_format generationConfig generation_config outputConfig format
+		chat_template_kwargs additionalModelRequestFields`)
 	// textKinds are the values of "type" for a message, an item or a part.
 	textKinds = setOf(`message text input_text output_text summary_text reasoning_text refusal reasoning thinking redacted_thinking compaction
 		tool_use tool_result tool_reference function_call function_call_output custom_tool_call custom_tool_call_output
@@ -112,12 +113,12 @@ func readTextObject(d *jsontext.Decoder, known bool) bool {
 		if err != nil {
 			return false
 		}
-		name := token.String()
-		hasContent = hasContent || (d.PeekKind() != 'n' && (name == "content" || name == "encrypted_content"))
+		name, start := token.String(), d.InputOffset()
 		if contentFields[name] && !textFields[name] {
 			if !readText(d, name == "toolResult" || strings.HasPrefix(name, "function")) {
 				return false
 			}
+			hasContent = hasContent || (name == "content" && d.InputOffset()-start > int64(len(": null")))
 			continue
 		}
 		value, err := d.ReadValue()
@@ -130,7 +131,7 @@ func readTextObject(d *jsontext.Decoder, known bool) bool {
 		case name == "type" || name == "role":
 			known, isReasoning = true, isReasoning || string(value) == `"reasoning"`
 		default:
-			hasOtherStrings = true
+			hasOtherStrings, hasContent = true, hasContent || name == "encrypted_content"
 		}
 	}
 	_, _ = d.ReadToken()
