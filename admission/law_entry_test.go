@@ -54,6 +54,8 @@ type life struct {
 	// rerun replaces it when its claim ends. loose means that it is such a replacement, and a 429 may have delayed first.
 	rerun *life
 	loose bool
+	// change is a rerun with the same timing, which only gives the entry its fields.
+	change *JobSpec
 	// backsOff is the latest end of a rerun's backoff.
 	backsOff Wall
 	fate
@@ -77,6 +79,10 @@ func (x *life) startRerun(h *history, outcome Outcome, at Wall) bool {
 	if next == nil {
 		return false
 	}
+	if x.sameTiming(next.spec) {
+		x.rerun, x.change = nil, &next.spec
+		return false
+	}
 	next.lane, next.latest, next.loose = x.lane, max(next.latest, x.latest, x.backsOff), true
 	failed := outcome == OutcomeFailed || outcome == OutcomeDead || outcome == OutcomeExpired
 	if failed {
@@ -89,6 +95,17 @@ func (x *life) startRerun(h *history, outcome Outcome, at Wall) bool {
 		x.backsOff = at.Add(x.max)
 	}
 	return true
+}
+
+func (x *life) sameTiming(spec JobSpec) bool {
+	was := x.spec
+	return was.recurs() && x.state != jobDead && was.Every == spec.Every && was.Cadence == spec.Cadence &&
+		was.Relative == spec.Relative && was.DueAt == spec.DueAt && was.DueIn == spec.DueIn
+}
+
+func (x *life) takeFields(h *history, spec JobSpec) {
+	x.spec, x.change = spec, nil
+	x.followPolicy(h)
 }
 
 func (l *lives) see(h *history, e Entry, results []Result) {
@@ -106,6 +123,11 @@ func (l *lives) see(h *history, e Entry, results []Result) {
 	l.releases(h, e, results)
 	l.leases.see(h, e, results)
 	l.expiries(h, before)
+	for key, x := range l.entries {
+		if x.change != nil && key.letter == 0 {
+			x.takeFields(h, *x.change)
+		}
+	}
 	l.sweeps(h, e, results)
 	l.schedules(h, e, results)
 	l.followCadences(h)
@@ -253,6 +275,8 @@ func (l *lives) schedules(h *history, e Entry, results []Result) {
 					old.rerun = h.begun(key, spec)
 				case row.Status == ScheduleReplaced && spared: // back to the fields of the running entry
 					old.rerun = nil
+				case row.Status == ScheduleReplaced && old.sameTiming(spec):
+					old.takeFields(h, spec)
 				case row.Status == Scheduled || row.Status == ScheduleReplaced:
 					l.forget(key)
 					l.entries[key] = h.begun(key, spec)

@@ -150,7 +150,7 @@ func (g *generator) bucket(i int) string {
 		return text + refill + ", share: {max: 10}"
 	case kind == 0 && scope != "KEY":
 		return text + fmt.Sprintf(", capacity: %d, one_shot: true", pick(g, 200, 100000))
-	case kind < 3:
+	case kind < 3 && !strings.Contains(text, "all_tenants"):
 		text += fmt.Sprintf(", capacity: %d, window: HOUR", pick(g, 50, 200, 100000))
 	case kind < 6:
 		text += fmt.Sprintf(", capacity: %d, period: 1s, sliding: true", pick(g, 20, 50, 150, 5000))

@@ -52,14 +52,14 @@ tests:
   - {release: {permit: c.k2, next_run_in: 1s}}
   - {at: 1m, next_due: {pool: jobs, max_items: 2}, expect: {keys: []}}
 
-- name: a deadline wins, and does not move
+- name: a snooze keeps the deadline, and a next run gets its own
   steps:
   - {schedule: {pool: jobs, tenant: a, key: "k{n}", deadline_in: 5m}, times: 2}
   - {next_due: {pool: jobs, max_items: 2, as: c}}
   - {release: {permit: c.k1, outcome: SNOOZED, next_run_in: 6m}}
   - {release: {permit: c.k2, next_run_in: 6m}}
-  - {at: 6m, next_due: {pool: jobs, max_items: 2}, expect: {keys: []}}
-  - {state: {pool: jobs}, expect: {dead_letters: {k1: DEADLINE_EXCEEDED, k2: DEADLINE_EXCEEDED}}}
+  - {at: 6m, next_due: {pool: jobs, max_items: 2}, expect: {keys: [k2]}}
+  - {state: {pool: jobs}, expect: {dead_letters: {k1: DEADLINE_EXCEEDED}}}
 
 - name: a Schedule or a RunNow during the run wins
   steps:
