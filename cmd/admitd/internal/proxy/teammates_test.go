@@ -44,10 +44,11 @@ func (m *team) call(caller, query string, maxTokens int) response {
 func (m *team) send(caller string, maxTokens int) {
 	m.t.Helper()
 	arrived := func() int64 {
+		left := m.calls.Load() + m.refused.Load() // read first, or a call that stops waiting could count twice
 		var waiting int64
 		_, rest, _ := strings.Cut(m.monitoring("/metrics").body, `admit_proxy_waiting{route="/"} `)
 		fmt.Sscan(rest, &waiting)
-		return waiting + m.calls.Load() + m.refused.Load()
+		return waiting + left
 	}
 	before := arrived()
 	m.callers.Go(func() {
