@@ -109,7 +109,7 @@ func startSecured(t *testing.T, dir, policy string, credentials map[string][]str
 		t.Fatalf("read the CA: %v", err)
 	}
 	node.withTLS = client.WithTLS(&tls.Config{RootCAs: roots, ServerName: "localhost"})
-	harness.With(append(flags, "--policy-file", savePagePolicy(t, dir, policy), "--tokens-file", tokens,
+	harness.With(append(flags, "--test-mode", "--policy-file", savePagePolicy(t, dir, policy), "--tokens-file", tokens,
 		"--tls-cert", filepath.Join(certs, "node.crt"), "--tls-key", filepath.Join(certs, "node.key"))...)(node.Node)
 	node.Launch()
 	node.AwaitReadyWith(time.Minute, node.withTLS)

@@ -19,6 +19,8 @@ type policyService struct {
 	store Store
 	reads reads
 	log   *slog.Logger
+	// author is Options.PolicyAuthor.
+	author func(p admission.Policy, caller string) (string, error)
 }
 
 func (s *policyService) ApplyPolicy(ctx context.Context, in *admitv1.ApplyPolicyRequest) (*admitv1.ApplyPolicyResponse, error) {
@@ -30,6 +32,12 @@ func (s *policyService) ApplyPolicy(ctx context.Context, in *admitv1.ApplyPolicy
 		return s.checkPolicy(ctx, op)
 	}
 	op.AppliedBy = historyName(identityOf(ctx).Name)
+	if s.author != nil {
+		op.AppliedBy, err = s.author(op.Policy, op.AppliedBy)
+		if err != nil {
+			return nil, err
+		}
+	}
 	answer, res, err := do[*admission.PolicyResult](ctx, s.store, op)
 	if err != nil {
 		return nil, err

@@ -70,7 +70,7 @@ func (n *Node) Restart() {
 	log, err := os.Create(n.file("admitd.log"))
 	n.check(err)
 	defer func() { _ = log.Close() }() // the node has its own descriptor
-	cmd := exec.Command(cmp.Or(os.Getenv("ADMITD"), "admitd"),
+	cmd := exec.Command(cmp.Or(os.Getenv("ADMITD"), "admitd"), "--test-mode",
 		"--data", n.file("data"), "--policy-file", n.file("policy.yaml"), "--grpc-addr", n.Addr, "--http-addr", "127.0.0.1:0")
 	cmd.Env = slices.DeleteFunc(os.Environ(), func(v string) bool { return strings.HasPrefix(v, "ADMIT_") })
 	cmd.Stdout, cmd.Stderr = log, log

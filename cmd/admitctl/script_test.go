@@ -140,7 +140,7 @@ func awaitFile(ts *testscript.TestScript, neg bool, args []string) {
 }
 
 // startNode starts an admitd on a free port and points ADMIT_ADDR at it:
-// `node [policy file]`. The file config.yaml, if there is one, is its configuration.
+// `node [first policy]`. The file config.yaml, if there is one, is its configuration.
 func startNode(ts *testscript.TestScript, neg bool, args []string) {
 	if neg || len(args) > 1 {
 		ts.Fatalf("usage: node [policy file]")
@@ -149,7 +149,7 @@ func startNode(ts *testscript.TestScript, neg bool, args []string) {
 	ts.Check(err)
 	argv := []string{"--data", ts.MkAbs("data"), "--grpc-addr", "127.0.0.1:0", "--http-addr", "127.0.0.1:0"}
 	if len(args) == 1 {
-		argv = append(argv, "--policy-file", ts.MkAbs(args[0]))
+		argv = append(argv, "--test-mode", "--policy-file", ts.MkAbs(args[0]))
 	}
 	if _, err := os.Stat(ts.MkAbs("config.yaml")); err == nil {
 		argv = append(argv, "--config", "config.yaml")

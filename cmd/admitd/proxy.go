@@ -38,7 +38,7 @@ func newProxyCommand(lookup func(string) (string, bool), out console) *cobra.Com
 	}
 	cmd.Flags().StringVar(&file, "config", "", "YAML configuration file")
 	cmd.Flags().BoolVar(&check, "check-config", false, "check the configuration and the files it refers to, and exit")
-	cmd.Flags().BoolVar(&force, "force", false, "apply --policy-file at this start even if it is unchanged, drains a pool or deletes stored data")
+	cmd.Flags().BoolVar(&force, "force", false, "apply --policy-file at this start even if it replaces a policy from elsewhere, drains a pool or deletes stored data")
 	config.AddProxyFlags(cmd.Flags())
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
 		load := func() (config.Proxy, error) { return config.LoadProxy(file, lookup, cmd.Flags()) }

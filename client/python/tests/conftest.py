@@ -54,7 +54,7 @@ def start_node(spawn, monkeypatch):
 
 @pytest.fixture
 def node(start_node):
-    return start_node("--policy-file", TESTS / "policy.yaml")
+    return start_node("--test-mode", "--policy-file", TESTS / "policy.yaml")
 
 
 @pytest.fixture

@@ -54,7 +54,7 @@ export class TestNode {
   async restart(): Promise<void> {
     await this.stop();
     const file = (name: string) => join(this.directory, name);
-    const flags = ['--data', file('data'), '--policy-file', file('policy.yaml'), '--grpc-addr', this.address, '--http-addr', '127.0.0.1:0'];
+    const flags = ['--test-mode', '--data', file('data'), '--policy-file', file('policy.yaml'), '--grpc-addr', this.address, '--http-addr', '127.0.0.1:0'];
     const env = Object.fromEntries(Object.entries(process.env).filter(([name]) => !name.startsWith('ADMIT_')));
     this.process = spawn(process.env.ADMITD || packagedProgram() || 'admitd', flags, { env, stdio: ['ignore', 'pipe', 'pipe'] });
     this.address = await awaitAddress(this.process);

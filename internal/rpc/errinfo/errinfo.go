@@ -28,7 +28,7 @@ const (
 	PoolMoved          = "POOL_MOVED"
 	NoQuorum           = "NO_QUORUM"
 	OffsetAhead        = "OFFSET_AHEAD"
-	RevisionConflict   = "REVISION_CONFLICT"
+	PolicyFromFile     = "POLICY_FROM_FILE"
 )
 
 // New returns a status with a reason and, unless retryIn is 0, a retry delay.

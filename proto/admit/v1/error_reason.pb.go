@@ -136,6 +136,9 @@ const (
 	// FAILED_PRECONDITION. A step of a move is out of order, or a policy changes a
 	// pool that is being moved; see the message. Metadata: `pool`, `moved_to`.
 	ErrorReason_ERROR_REASON_MOVE_CONFLICT ErrorReason = 36
+	// FAILED_PRECONDITION. A single node runs its `policy_file`, and the policy has
+	// other content. The message names the file.
+	ErrorReason_ERROR_REASON_POLICY_FROM_FILE ErrorReason = 37
 )
 
 // Enum value maps for ErrorReason.
@@ -175,6 +178,7 @@ var (
 		34: "ERROR_REASON_STREAM_CHANGED",
 		35: "ERROR_REASON_POOL_MOVED",
 		36: "ERROR_REASON_MOVE_CONFLICT",
+		37: "ERROR_REASON_POLICY_FROM_FILE",
 	}
 	ErrorReason_value = map[string]int32{
 		"ERROR_REASON_UNSPECIFIED":         0,
@@ -211,6 +215,7 @@ var (
 		"ERROR_REASON_STREAM_CHANGED":      34,
 		"ERROR_REASON_POOL_MOVED":          35,
 		"ERROR_REASON_MOVE_CONFLICT":       36,
+		"ERROR_REASON_POLICY_FROM_FILE":    37,
 	}
 )
 
@@ -245,7 +250,7 @@ var File_admit_v1_error_reason_proto protoreflect.FileDescriptor
 
 const file_admit_v1_error_reason_proto_rawDesc = "" +
 	"\n" +
-	"\x1badmit/v1/error_reason.proto\x12\badmit.v1*\xdb\b\n" +
+	"\x1badmit/v1/error_reason.proto\x12\badmit.v1*\xfe\b\n" +
 	"\vErrorReason\x12\x1c\n" +
 	"\x18ERROR_REASON_UNSPECIFIED\x10\x00\x12\x1e\n" +
 	"\x1aERROR_REASON_INVALID_FIELD\x10\x01\x12!\n" +
@@ -281,7 +286,8 @@ const file_admit_v1_error_reason_proto_rawDesc = "" +
 	"\x1bERROR_REASON_USAGE_DISABLED\x10!\x12\x1f\n" +
 	"\x1bERROR_REASON_STREAM_CHANGED\x10\"\x12\x1b\n" +
 	"\x17ERROR_REASON_POOL_MOVED\x10#\x12\x1e\n" +
-	"\x1aERROR_REASON_MOVE_CONFLICT\x10$B0Z.github.com/admitd/admit/proto/admit/v1;admitv1b\x06proto3"
+	"\x1aERROR_REASON_MOVE_CONFLICT\x10$\x12!\n" +
+	"\x1dERROR_REASON_POLICY_FROM_FILE\x10%B0Z.github.com/admitd/admit/proto/admit/v1;admitv1b\x06proto3"
 
 var (
 	file_admit_v1_error_reason_proto_rawDescOnce sync.Once

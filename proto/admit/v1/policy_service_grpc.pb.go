@@ -69,7 +69,8 @@ type PolicyServiceClient interface {
 	// needs `force` too.
 	//
 	// Errors: INVALID_ARGUMENT (POLICY_INVALID, with up to 4 KiB of violations),
-	// FAILED_PRECONDITION (REVISION_CONFLICT, IN_USE, MOVE_CONFLICT, UPGRADE_REQUIRED), UNAVAILABLE.
+	// FAILED_PRECONDITION (REVISION_CONFLICT, IN_USE, MOVE_CONFLICT, POLICY_FROM_FILE,
+	// UPGRADE_REQUIRED), UNAVAILABLE.
 	ApplyPolicy(ctx context.Context, in *ApplyPolicyRequest, opts ...grpc.CallOption) (*ApplyPolicyResponse, error)
 	// GetPolicy returns the current or an earlier policy, as it was applied.
 	//
@@ -363,7 +364,8 @@ type PolicyServiceServer interface {
 	// needs `force` too.
 	//
 	// Errors: INVALID_ARGUMENT (POLICY_INVALID, with up to 4 KiB of violations),
-	// FAILED_PRECONDITION (REVISION_CONFLICT, IN_USE, MOVE_CONFLICT, UPGRADE_REQUIRED), UNAVAILABLE.
+	// FAILED_PRECONDITION (REVISION_CONFLICT, IN_USE, MOVE_CONFLICT, POLICY_FROM_FILE,
+	// UPGRADE_REQUIRED), UNAVAILABLE.
 	ApplyPolicy(context.Context, *ApplyPolicyRequest) (*ApplyPolicyResponse, error)
 	// GetPolicy returns the current or an earlier policy, as it was applied.
 	//

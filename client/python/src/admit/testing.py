@@ -63,7 +63,7 @@ class Node:
         output = Path(self._directory.name, "admitd.log")
         with output.open("wb") as log:
             self._process = subprocess.Popen(
-                [self._program, *flags], cwd=self._directory.name, env=env, stdout=log, stderr=log
+                [self._program, "--test-mode", *flags], cwd=self._directory.name, env=env, stdout=log, stderr=log
             )
         give_up = time.monotonic() + _START_TIMEOUT
         while not (ready := re.search(r"gRPC on (127\.0\.0\.1:\d+)\D", output.read_text())):

@@ -1,6 +1,7 @@
 package config
 
 import (
+	"strings"
 	"testing"
 
 	"github.com/spf13/pflag"
@@ -29,6 +30,20 @@ func TestWhatIsSafeIsAccepted(t *testing.T) {
 		}
 		if err := cfg.Validate(); err != nil {
 			t.Errorf("%s: %v", name, err)
+		}
+	}
+}
+
+func TestTestModeNeedsASingleNodeOnLoopback(t *testing.T) {
+	for want, change := range map[string]func(*Config){
+		"test_mode: is only for a single node": func(c *Config) { c.PeerAddr = "127.0.0.1:0" },
+		"which test_mode needs":                func(c *Config) { c.GRPCAddr, c.InsecurePlaintext = "0.0.0.0:7420", true },
+	} {
+		cfg := DefaultConfig()
+		cfg.TestMode = true
+		change(&cfg)
+		if err := cfg.Validate(); err == nil || !strings.Contains(err.Error(), want) {
+			t.Errorf("got %v, want %q", err, want)
 		}
 	}
 }

@@ -34,8 +34,11 @@ type Config struct {
 	// Profiles serves pprof profiles at /debug/pprof on HTTPAddr. With authentication, only administrators
 	// may read them.
 	Profiles bool `yaml:"profiles"`
-	// PolicyFile is a new cluster's policy. An edit of it is applied at the next start, or on SIGHUP.
+	// PolicyFile is the policy of a single node, which reads it at each start and SIGHUP. A cluster uses it only for its
+	// first policy.
 	PolicyFile string `yaml:"policy_file"`
+	// TestMode makes a single node on loopback a throwaway one for tests. PolicyFile is then only its first policy.
+	TestMode bool `yaml:"test_mode"`
 	// HoldFeatureLevel keeps the cluster at the previous release's feature level until `admitctl cluster upgrade`, so that
 	// it can be rolled back.
 	HoldFeatureLevel bool `yaml:"hold_feature_level"`

@@ -98,7 +98,7 @@ func bindProxy(f *pflag.FlagSet, c *Proxy) {
 	f.StringVar(&c.TokenFile, "token-file", c.TokenFile, "file with the bearer token to send to the nodes")
 	f.DurationVar(&c.DecisionTimeout, "decision-timeout", c.DecisionTimeout, "how long to retry a cluster that is unavailable, before a request fails or fails open")
 
-	f.StringVar(&c.PolicyFile, "policy-file", c.PolicyFile, "the embedded node's policy file; an edit applies at the next start or on SIGHUP (default: a sample policy)")
+	f.StringVar(&c.PolicyFile, "policy-file", c.PolicyFile, "the embedded node's policy file, which it reads at each start and SIGHUP (default: a sample policy)")
 	f.StringVar(&c.Data, "data", c.Data, "data directory of the embedded node")
 	f.StringVar(&c.BackupDir, "backup-dir", c.BackupDir, "directory for the embedded node's hourly backups; empty turns them off")
 	f.BoolVar(&c.HoldFeatureLevel, "hold-feature-level", c.HoldFeatureLevel, "after an upgrade, keep the embedded node's data usable by the previous release until admitctl cluster upgrade is run")

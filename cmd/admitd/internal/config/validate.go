@@ -43,6 +43,9 @@ func (c Config) Validate() error {
 	c.checkTLS(&wrong)
 	c.checkPorts(&wrong)
 	c.checkCluster(&wrong)
+	if c.TestMode && c.Clustered() {
+		wrong.add("test_mode", "is only for a single node; remove it or peer_addr")
+	}
 	checkLog(&wrong, c.LogLevel, c.LogFormat)
 	checkTraces(&wrong, c.TracesEndpoint, c.TracesRatio)
 	if c.DrainDelay < 0 || c.DrainDelay > maxDrainDelay {
@@ -140,6 +143,8 @@ func (c Config) checkPorts(wrong *problems) {
 		switch {
 		case err != nil:
 			wrong.add(a.key, "%w", err)
+		case c.TestMode && !isLoopback(host):
+			wrong.add(a.key, "%q is not a loopback address, which test_mode needs: use 127.0.0.1:%s", a.addr, port)
 		case !c.Open() && !isLoopback(host):
 			wrong.add(a.key, "%q is not a loopback address: set tls_cert, tls_key and tokens_file, or use 127.0.0.1:%s; in a service mesh, set insecure_plaintext", a.addr, port)
 		}

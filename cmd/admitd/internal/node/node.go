@@ -57,10 +57,8 @@ type Node struct {
 	reloading    sync.Mutex
 	reloadFailed bool
 
-	// applyingPolicy serializes reads of policy_file, and guards policyFileErr.
-	applyingPolicy  sync.Mutex
-	policyFileErr   error
-	forcePolicyFile bool
+	policyFileFailure atomic.Pointer[policyFileFailure]
+	forcePolicyFile   bool
 
 	// onRunning ignores all calls but the first; see OnRunning.
 	onRunning func()
@@ -201,7 +199,7 @@ func memoryLimit() int64 {
 }
 
 func (n *Node) serveGRPC(context.Context) (err error) {
-	opts := server.Options{TLS: n.security.grpcTLS(), Guard: n.security.guard, Starting: true, MemoryLimit: memoryLimit()}
+	opts := server.Options{TLS: n.security.grpcTLS(), Guard: n.security.guard, Starting: true, MemoryLimit: memoryLimit(), PolicyAuthor: n.policyAuthor}
 	if n.traces != nil {
 		opts.Traces = n.traces
 	}

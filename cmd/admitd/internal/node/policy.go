@@ -9,7 +9,6 @@ import (
 	"time"
 
 	"github.com/admitd/admit/admission"
-	"github.com/admitd/admit/cmd/admitd/internal/reload"
 	"github.com/admitd/admit/internal/policy"
 	"github.com/admitd/admit/raftstore"
 )
@@ -24,7 +23,7 @@ const policyPoll = 20 * time.Millisecond
 const appliedAtStartup = "(startup)"
 
 // startPolicy waits until the cluster has a policy. If it never had one and this node leads, it applies policy_file,
-// or the sample policy if that is not set. Otherwise it applies any edit of policy_file.
+// or the sample policy if that is not set. Otherwise it follows policy_file.
 func (n *Node) startPolicy(ctx context.Context) error {
 	poll := time.NewTicker(policyPoll)
 	defer poll.Stop()
@@ -51,7 +50,7 @@ func (n *Node) startPolicy(ctx context.Context) error {
 // proposePolicy tries to apply the first policy. It returns false without an error if leadership or the quorum
 // was lost, the outcome is unknown, or a policy was applied meanwhile. The caller then checks again.
 func (n *Node) proposePolicy(ctx context.Context) (applied bool, err error) {
-	first, sum, err := loadPolicy(n.cfg.PolicyFile)
+	first, err := LoadPolicy(n.cfg.PolicyFile)
 	if err != nil {
 		return false, err
 	}
@@ -71,11 +70,10 @@ func (n *Node) proposePolicy(ctx context.Context) (applied bool, err error) {
 	switch {
 	case res.Err == nil:
 		n.log.Info("applied the first policy", "policy", res.Revision, "policy_file", n.cfg.PolicyFile)
-		if n.cfg.PolicyFile == "" {
-			return true, nil
+		if n.runsPolicyFile() {
+			n.ReportPolicyFile(nil)
 		}
-		n.security.reloads.Record(reload.Policy, nil)
-		return true, n.recordPolicyFile(reading{sum, res.Revision})
+		return true, nil
 	case res.Err.Reason == admission.RevisionConflict:
 		return false, nil
 	}
@@ -91,26 +89,17 @@ func (n *Node) Policy() (p admission.Policy, revision int64) {
 }
 
 // LoadPolicy reads a policy file, or the sample policy if file is empty.
-func LoadPolicy(file string) (admission.Policy, error) {
-	p, _, err := loadPolicy(file)
-	return p, err
-}
-
-// loadPolicy is LoadPolicy that also returns the file's policySum.
-func loadPolicy(file string) (p admission.Policy, sum string, err error) {
+func LoadPolicy(file string) (p admission.Policy, err error) {
 	name, text := "sample.yaml", samplePolicy
 	if file != "" {
 		name = file
 		text, err = readPolicyFile(file)
 		if err != nil {
-			return p, "", err
+			return p, err
 		}
 	}
-	message, p, err := policy.Load(name, text)
-	if err != nil {
-		return p, "", err
-	}
-	return p, policySum(message), nil
+	_, p, err = policy.Load(name, text)
+	return p, err
 }
 
 func readPolicyFile(file string) ([]byte, error) {

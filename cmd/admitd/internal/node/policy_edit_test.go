@@ -21,22 +21,22 @@ func poolWithSlots(slots int64) string {
 	return fmt.Sprintf("pools: [{name: api, max_active: %d, events: {}}]", slots)
 }
 
-func applyByHand(t *testing.T, n *Node, slots int64) {
+// applyAs applies a policy as a caller does.
+func applyAs(t *testing.T, n *Node, text string, flags *admitv1.ApplyPolicyRequest) error {
 	t.Helper()
-	message, _, err := policy.Load("policy.yaml", []byte(poolWithSlots(slots)))
-	if err == nil {
-		_, err = n.server.ApplyPolicy(soon(t), "ops", &admitv1.ApplyPolicyRequest{Policy: message})
-	}
+	message, _, err := policy.Load("policy.yaml", []byte(text))
 	if err != nil {
 		t.Fatal(err)
 	}
+	req := &admitv1.ApplyPolicyRequest{Policy: message, Drain: flags.GetDrain(), Force: flags.GetForce(), DryRun: flags.GetDryRun()}
+	_, err = n.server.ApplyPolicy(soon(t), "ops", req)
+	return err
 }
 
-// applyMany applies more policies than the history keeps. The last has 130 slots.
-func applyMany(t *testing.T, n *Node) {
+func applyByHand(t *testing.T, n *Node, slots int64) {
 	t.Helper()
-	for i := range int64(30) {
-		applyByHand(t, n, 101+i)
+	if err := applyAs(t, n, poolWithSlots(slots), nil); err != nil {
+		t.Fatal(err)
 	}
 }
 
@@ -57,54 +57,99 @@ func awaitRevision(t *testing.T, n *Node, want int64) {
 	t.Fatalf("the node did not reach revision %d", want)
 }
 
-func TestOnlyAnEditedPolicyFileIsApplied(t *testing.T) {
-	cfg := testConfig(t)
-	cfg.PolicyFile = filepath.Join(t.TempDir(), "policy.yaml")
-	write(t, cfg.PolicyFile, poolWithSlots(1))
-	n := startNode(t, cfg)
-	restart := func(when, file string, slots int64, fails bool) {
-		t.Helper()
-		n.Stop()
-		write(t, cfg.PolicyFile, file)
-		n = startNode(t, cfg)
-		wantSlots(t, when, n, slots)
-		if err := n.PolicyFileError(); (err != nil) != fails {
-			t.Errorf("%s: the error is %v", when, err)
-		}
+// restartWith restarts the node with another content of its policy file.
+func restartWith(t *testing.T, n *Node, file string) *Node {
+	t.Helper()
+	n.Stop()
+	write(t, n.cfg.PolicyFile, file)
+	return startNode(t, n.cfg)
+}
+
+func wantAlert(t *testing.T, when string, n *Node, raised bool) {
+	t.Helper()
+	want := `reload_failed{files="policy"} 0`
+	if raised {
+		want = `reload_failed{files="policy"} 1`
 	}
-	applyByHand(t, n, 5)
-	restart("the founding file", poolWithSlots(1)+"\n# a note\n", 5, false)
-	for _, note := range []string{"", "\n# a note\n"} {
-		write(t, filepath.Join(cfg.Data, policyRecordFile), checksum([]byte(poolWithSlots(1)))+" 1\n")
-		restart("the founding file as 0.6.0 recorded it"+note, poolWithSlots(1)+note, 5, false)
+	if _, text := get(t, n, "/metrics"); !strings.Contains(text, want) {
+		t.Errorf("%s: the metrics lack %s; the error is %v", when, want, n.PolicyFileError())
 	}
-	applyMany(t, n)
-	restart("edited", poolWithSlots(2), 2, false)
-	applyByHand(t, n, 3)
-	restart("unchanged", poolWithSlots(2), 3, false)
-	restart("only a comment", poolWithSlots(2)+"\n# a note\n", 3, false)
-	restart("edited back", poolWithSlots(1), 1, false)
-	restart("invalid", "pools: [", 1, true)
+}
+
+func TestASingleNodeRunsExactlyItsFile(t *testing.T) {
+	n := startNode(t, withPolicy(t, poolWithSlots(50)))
+	err := applyAs(t, n, poolWithSlots(1), &admitv1.ApplyPolicyRequest{Force: true})
+	if errinfo.Reason(err) != errinfo.PolicyFromFile || !strings.Contains(err.Error(), n.cfg.PolicyFile) {
+		t.Errorf("another policy: got %v, want a refusal that names the file", err)
+	}
+	if err := applyAs(t, n, poolWithSlots(1), &admitv1.ApplyPolicyRequest{DryRun: true}); err != nil {
+		t.Errorf("a diff of another policy: %v", err)
+	}
+	wantSlots(t, "after a refusal", n, 50)
+
+	write(t, n.cfg.PolicyFile, poolWithSlots(1)+"\n# a note\n")
+	applyByHand(t, n, 1)
+	wantSlots(t, "the file, applied by hand", n, 1)
+	write(t, n.cfg.PolicyFile, poolWithSlots(50))
+	if err := n.ApplyPolicyFile(soon(t)); err != nil {
+		t.Fatal(err)
+	}
+	wantSlots(t, "the reverted file", n, 50)
+	n = restartWith(t, n, poolWithSlots(2))
+	wantSlots(t, "an edit at a restart", n, 2)
+	wantAlert(t, "an edit at a restart", n, false)
+
+	n = restartWith(t, n, "pools: [")
+	wantSlots(t, "an invalid file", n, 2)
+	wantAlert(t, "an invalid file", n, true)
+	if err := applyAs(t, n, poolWithSlots(3), nil); errinfo.Reason(err) != errinfo.PolicyFromFile {
+		t.Errorf("a policy beside an invalid file: %v", err)
+	}
+}
+
+func TestAnEditThatNeedsForceWaitsForIt(t *testing.T) {
+	const other = "pools: [{name: other}]"
+	n := startNode(t, withPolicy(t, poolWithSlots(1)))
 	event := &admission.Publish{Pool: "api", Events: []admission.EventSpec{{ID: "1", Type: "x", Tenant: "a"}}}
 	if _, err := n.store.Do(soon(t), raftstore.Request{Op: event}); err != nil {
 		t.Fatal(err)
 	}
-	restart("needs force", "pools: [{name: other}]", 1, true)
-	restart("still needs force", "pools: [{name: other}]", 1, true)
-	if err := os.Remove(filepath.Join(cfg.Data, policyRecordFile)); err != nil {
+	for range 2 {
+		n = restartWith(t, n, other)
+		wantSlots(t, "without force", n, 1)
+		wantAlert(t, "without force", n, true)
+	}
+	if err := applyAs(t, n, other, &admitv1.ApplyPolicyRequest{Force: true}); err != nil {
 		t.Fatal(err)
 	}
-	restart("first read", poolWithSlots(4), 1, false)
-	restart("another edit that needs force", "pools: [{name: other}]", 1, true)
-	restart("that edit withdrawn", poolWithSlots(4), 1, false)
-	restart("that edit again", "pools: [{name: other}]", 1, true)
-	applyByHand(t, n, 6)
-	restart("a failed edit after a newer policy", "pools: [{name: other}]", 6, false)
+	wantAlert(t, "with force", n, false)
+}
 
-	write(t, cfg.PolicyFile, poolWithSlots(7))
-	applyByHand(t, n, 7)
-	applyByHand(t, n, 8)
-	restart("an edit that was applied by hand and replaced", poolWithSlots(7), 8, false)
+func TestAFileDoesNotReplaceAPolicyFromElsewhere(t *testing.T) {
+	cfg := testConfig(t)
+	n := startNode(t, cfg)
+	applyByHand(t, n, 1)
+	n.Stop()
+	cfg.PolicyFile = filepath.Join(t.TempDir(), "policy.yaml")
+	write(t, cfg.PolicyFile, poolWithSlots(50))
+	n = startNode(t, cfg)
+	wantSlots(t, "the first start with a file", n, 1)
+	n = restartWith(t, n, poolWithSlots(60))
+	wantSlots(t, "an edit", n, 1)
+	wantAlert(t, "an edit", n, true)
+
+	applyByHand(t, n, 60)
+	wantAlert(t, "the file was applied once", n, false)
+	n = restartWith(t, n, poolWithSlots(70))
+	wantSlots(t, "the next edit", n, 70)
+}
+
+func TestATestNodeAcceptsAnotherPolicy(t *testing.T) {
+	cfg := withPolicy(t, poolWithSlots(1))
+	cfg.TestMode = true
+	n := startNode(t, cfg)
+	applyByHand(t, n, 2)
+	wantSlots(t, "after a restart", restartWith(t, n, poolWithSlots(1)), 2)
 }
 
 func TestANodeDrainsNothingByItself(t *testing.T) {
@@ -125,8 +170,7 @@ func TestANodeDrainsNothingByItself(t *testing.T) {
 		t.Errorf("want the edit refused and the pool working, got %v", err)
 	}
 
-	message, _, _ := policy.Load("policy.yaml", []byte("pools: [{name: other}]"))
-	if _, err := n.server.ApplyPolicy(soon(t), "ops", &admitv1.ApplyPolicyRequest{Policy: message, Drain: true}); err != nil {
+	if err := applyAs(t, n, "pools: [{name: other}]", &admitv1.ApplyPolicyRequest{Drain: true}); err != nil {
 		t.Fatal(err)
 	}
 	if err := n.ApplyPolicyFile(soon(t)); err != nil {
@@ -134,7 +178,7 @@ func TestANodeDrainsNothingByItself(t *testing.T) {
 	}
 }
 
-func TestAMemberAppliesAnEditOnce(t *testing.T) {
+func TestAClusterTakesOnlyItsFirstPolicyFromAFile(t *testing.T) {
 	c := newTrio(t)
 	file, backups := filepath.Join(t.TempDir(), "policy.yaml"), t.TempDir()
 	write(t, file, poolWithSlots(1))
@@ -143,41 +187,35 @@ func TestAMemberAppliesAnEditOnce(t *testing.T) {
 	}
 	nodes := c.start(t)
 	i := leaderOf(nodes)
-	leader, first, late := nodes[i], nodes[(i+1)%3], nodes[(i+2)%3]
+	leader, late := nodes[i], nodes[(i+2)%3]
+	wantSlots(t, "the first policy", leader, 1)
 	write(t, file, poolWithSlots(2))
-	if err := first.ApplyPolicyFile(soon(t)); err != nil {
-		t.Fatal(err)
+	for _, n := range nodes {
+		if err := n.ApplyPolicyFile(soon(t)); err != nil {
+			t.Fatal(err)
+		}
 	}
-	wantSlots(t, "after a follower's edit", leader, 2)
+	wantSlots(t, "after an edit", leader, 1)
 	applyByHand(t, leader, 3)
-	awaitRevision(t, late, 3)
-	write(t, file, poolWithSlots(2)) // as a deployment tool would: the file is now newer than the policy
-	if err := late.ApplyPolicyFile(soon(t)); err != nil {
-		t.Fatal(err)
-	}
-	wantSlots(t, "after a late node read the same edit", leader, 3)
-
-	applyByHand(t, leader, 4)
-	awaitRevision(t, late, 4)
-	write(t, file, poolWithSlots(1))
-	if err := late.ApplyPolicyFile(soon(t)); err != nil {
-		t.Fatal(err)
-	}
-	wantSlots(t, "after an edit back to a revision that the node had seen", leader, 1)
-
-	applyMany(t, leader)
-	awaitRevision(t, first, 35)
-	if err := first.ApplyPolicyFile(soon(t)); err != nil {
-		t.Fatal(err)
-	}
-	wantSlots(t, "after a node read an edit that has left the history", leader, 130)
+	awaitRevision(t, late, 2)
 
 	late.Stop()
 	replacement := c.cfgs[(i+2)%3]
 	replacement.Data = t.TempDir()
 	write(t, filepath.Join(backups, "admit-old-20200101T000000Z.backup"), "")
-	startNode(t, replacement)
-	wantSlots(t, "after a node joined", leader, 130)
+	log, err := os.Create(filepath.Join(t.TempDir(), "log"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	joined, err := Start(soon(t), replacement, slog.New(slog.NewTextHandler(log, nil)))
+	if err != nil {
+		t.Fatal(err)
+	}
+	joined.Stop()
+	wantSlots(t, "after a node joined", leader, 3)
+	if text, _ := os.ReadFile(log.Name()); !strings.Contains(string(text), "policy_file differs") {
+		t.Errorf("the log does not say that the file differs:\n%s", text)
+	}
 }
 
 func TestNoClusterIsFoundedBesideBackups(t *testing.T) {

@@ -1,22 +1,15 @@
 package node
 
 import (
-	"bytes"
 	"cmp"
 	"context"
-	"crypto/sha256"
-	"encoding/json"
-	"errors"
 	"fmt"
-	"io/fs"
-	"log/slog"
-	"os"
 	"path/filepath"
-	"slices"
-	"time"
+	"strings"
 
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
+	"google.golang.org/protobuf/proto"
 
 	"github.com/admitd/admit/admission"
 	"github.com/admitd/admit/cmd/admitd/internal/reload"
@@ -25,176 +18,97 @@ import (
 	admitv1 "github.com/admitd/admit/proto/admit/v1"
 )
 
-// This file applies each edit of policy_file once. An edit is a change of the file's settings since this node last read
-// it. The node applies it as `admitctl policy apply` would without flags, unless a newer policy may have replaced it.
-// For example, node A applies an edit, an operator applies another policy, and node B restarts: B leaves that policy.
-//
-// Policies are compared by policySum. The record has the sum of the file as written, without the defaults, so that a
-// release with a new default does not make it an edit.
+// This file gives the policy one owner. A single node with policy_file runs exactly that file. A cluster's nodes could
+// disagree about theirs, so a cluster takes only its first policy from a file.
 
-const (
-	// policyRecordFile is in the data directory. Its first line is the reading that the node last applied or skipped. A
-	// second line is the first reading of an edit that has failed since.
-	policyRecordFile   = "policy_file.read"
-	policyRecordFormat = "%s %d\n"
-	// appliedFromFile is the author that the policy history shows for an edit of policy_file.
-	appliedFromFile = "(policy_file)"
-	// policyFileTimeout is how long an edit waits for a leader.
-	policyFileTimeout = 30 * time.Second
-)
+// appliedFromFile ends the author of each revision that had the content of policy_file.
+const appliedFromFile = "(policy_file)"
 
-// reading is the policySum of policy_file, and the revision that was in force when the node read it.
-type reading struct {
-	sum      string
-	revision int64
+// policyFileFailure is why policy_file is not in force, and the revision that was kept instead.
+type policyFileFailure struct {
+	err  error
+	kept int64
 }
 
-// ForcePolicyFile makes the node apply policy_file at this start even if it is unchanged, drains a pool or deletes stored data.
+// ForcePolicyFile makes the node apply policy_file at this start even if it replaces a policy from elsewhere, drains a
+// pool or deletes stored data.
 func ForcePolicyFile() Option {
 	return func(n *Node) { n.forcePolicyFile = true }
 }
 
-// ApplyPolicyFile applies policy_file if it was edited. It refuses an edit that needs --drain or --force. After an
-// error, which is logged and exported, the current policy stays and the next call tries again, until another policy is applied.
-func (n *Node) ApplyPolicyFile(ctx context.Context) error {
-	return n.followPolicyFile(ctx, false)
+func (n *Node) runsPolicyFile() bool {
+	return n.cfg.PolicyFile != "" && !n.cfg.Clustered() && !n.cfg.TestMode
 }
 
-// PolicyFileError returns the result of the latest attempt to apply policy_file.
-func (n *Node) PolicyFileError() error {
-	n.applyingPolicy.Lock()
-	defer n.applyingPolicy.Unlock()
-	return n.policyFileErr
+// ApplyPolicyFile makes a single node run policy_file, unless that needs --drain or --force. It logs and exports its
+// error. Any other node only logs if the file differs from the policy.
+func (n *Node) ApplyPolicyFile(ctx context.Context) error {
+	return n.followPolicyFile(ctx, false)
 }
 
 func (n *Node) followPolicyFile(ctx context.Context, force bool) error {
 	if n.cfg.PolicyFile == "" {
 		return nil
 	}
-	n.applyingPolicy.Lock()
-	defer n.applyingPolicy.Unlock()
-	ctx, cancel := context.WithTimeout(ctx, policyFileTimeout)
-	defer cancel()
-	err := n.applyEdit(ctx, force)
-	for ctx.Err() == nil && isTransient(err) {
-		time.Sleep(5 * policyPoll)
-		err = n.applyEdit(ctx, force)
+	var current admission.RevisionRow
+	n.store.View(func(st *admission.State, _ admission.Instant, _ admission.Wall) { current, _ = st.RevisionOf(0) })
+	file, err := LoadPolicy(n.cfg.PolicyFile)
+	switch {
+	case err == nil && samePolicy(file, current.Policy):
+	case !n.runsPolicyFile():
+		n.log.Warn("policy_file differs from the policy in force, and is used only for the first policy; to change the policy, run admitctl policy apply",
+			"policy_file", n.cfg.PolicyFile, "policy", current.Revision)
+		return nil
+	case err != nil:
+	case force || current.AppliedBy == appliedAtStartup || strings.HasSuffix(current.AppliedBy, appliedFromFile):
+		_, err = n.server.ApplyPolicy(ctx, appliedFromFile, &admitv1.ApplyPolicyRequest{Policy: policy.ToProto(file), Drain: force, Force: force})
+		if err == nil {
+			n.log.Info("applied the policy file", "policy_file", n.cfg.PolicyFile)
+		}
+	default: // it may have a limit that the file lacks
+		err = fmt.Errorf("revision %d did not come from the file; compare them with `admitctl policy diff %s`, and run `admitctl policy apply %[2]s` once",
+			current.Revision, n.cfg.PolicyFile)
 	}
-	n.policyFileErr = err
-	n.security.reloads.Record(reload.Policy, err)
+	n.ReportPolicyFile(err)
+	return err
+}
+
+// ReportPolicyFile logs and exports why policy_file was not applied. nil means that it is in force.
+func (n *Node) ReportPolicyFile(err error) {
+	_, revision := n.Policy()
+	n.policyFileFailure.Store(&policyFileFailure{err, revision})
+	n.security.reloads.Watch(reload.Policy, func() bool { return n.PolicyFileError() != nil })
 	if err != nil {
 		n.log.Error("applying the policy file failed; keeping the current policy", "policy_file", n.cfg.PolicyFile,
 			"error", status.Convert(err).Message())
 	}
-	return err
 }
 
-// isTransient reports whether the cluster had no leader, or another policy was applied first.
-func isTransient(err error) bool {
-	code := status.Code(err)
-	return code == codes.Unavailable || code == codes.Aborted || errinfo.Reason(err) == errinfo.RevisionConflict
-}
-
-func (n *Node) applyEdit(ctx context.Context, force bool) error {
-	text, err := readPolicyFile(n.cfg.PolicyFile)
-	if err != nil {
-		return err
-	}
-	last, failed, err := n.readPolicyRecord()
-	if err != nil {
-		return err
-	}
-	var history []admission.RevisionRow
-	n.store.View(func(st *admission.State, _ admission.Instant, _ admission.Wall) { history = st.Revisions() })
-	current := history[len(history)-1].Revision
-	message, next, invalid := policy.Load(n.cfg.PolicyFile, text)
-	if invalid != nil {
-		if last.sum == "" { // record it, so that its correction is an edit
-			return errors.Join(invalid, n.recordPolicyFile(reading{checksum(text), current}))
-		}
-		return invalid
-	}
-	now, inForce := reading{policySum(message), current}, lastRevisionWith(history, next)
-	skip := func(level slog.Level, reason string) error {
-		n.log.Log(ctx, level, "keeping the current policy, which differs from policy_file; to use the file, run admitctl policy apply "+n.cfg.PolicyFile,
-			"reason", reason, "policy", current)
-		return n.recordPolicyFile(now)
-	}
-	switch {
-	case force:
-	case last.sum == now.sum, inForce == current,
-		last.sum == checksum(text): // a node that founded its cluster under 0.6.0 recorded the text
-		return n.recordPolicyFile(now)
-	case last.sum == "":
-		return skip(slog.LevelInfo, "this node has not read the file before")
-	case failed.sum == now.sum && failed.revision < current:
-		return skip(slog.LevelWarn, "the edit failed, and another policy has been applied since")
-	case inForce >= last.revision:
-		return skip(slog.LevelWarn, fmt.Sprintf("the edit was revision %d, which a newer policy has replaced", inForce))
-	case n.cfg.Clustered() && history[0].Revision > last.revision:
-		return skip(slog.LevelWarn, "the history is too short to show whether another node has applied the edit")
-	}
-	req := &admitv1.ApplyPolicyRequest{Policy: message, ExpectedRevision: &current, Drain: force, Force: force}
-	applied, err := n.server.ApplyPolicy(ctx, appliedFromFile, req)
-	if err != nil {
-		if last.sum == "" || (isTransient(err) && ctx.Err() == nil) {
-			return err
-		}
-		return cmp.Or(n.recordPolicyFile(last, now), err)
-	}
-	if applied.GetChanged() {
-		n.log.Info("applied the policy file", "policy", applied.GetRevision(), "policy_file", n.cfg.PolicyFile)
-	}
-	return n.recordPolicyFile(reading{now.sum, applied.GetRevision()})
-}
-
-// lastRevisionWith returns the latest revision that has the policy, or 0.
-func lastRevisionWith(history []admission.RevisionRow, p admission.Policy) int64 {
-	sum := policySum(policy.ToProto(p))
-	for _, r := range slices.Backward(history) {
-		if policySum(policy.ToProto(r.Policy)) == sum {
-			return r.Revision
-		}
-	}
-	return 0
-}
-
-// policySum identifies a policy's settings, whatever the comments and layout of its file. Nodes store it, so its
-// encoding must not change. That rules out protojson and the wire format, which are not stable between releases.
-func policySum(p *admitv1.Policy) string {
-	data, _ := json.Marshal(p) // a valid policy has nothing that JSON cannot encode
-	return checksum(data)
-}
-
-func checksum(data []byte) string { return fmt.Sprintf("%x", sha256.Sum256(data)) }
-
-// readPolicyRecord returns the lines of policyRecordFile. A missing line has an empty sum.
-func (n *Node) readPolicyRecord() (last, failed reading, err error) {
-	path := filepath.Join(n.cfg.Data, policyRecordFile)
-	record, err := os.ReadFile(path)
-	if errors.Is(err, fs.ErrNotExist) {
-		return last, failed, nil
-	}
-	lines := bytes.NewBuffer(record)
-	if err == nil {
-		_, err = fmt.Fscanf(lines, policyRecordFormat, &last.sum, &last.revision)
-	}
-	if err == nil && lines.Len() > 0 {
-		_, err = fmt.Fscanf(lines, policyRecordFormat, &failed.sum, &failed.revision)
-	}
-	if err != nil {
-		return last, failed, fmt.Errorf("read %s: %w; delete it, and run admitctl policy apply", path, err)
-	}
-	return last, failed, nil
-}
-
-func (n *Node) recordPolicyFile(lines ...reading) error {
-	var record string
-	for _, r := range lines {
-		record += fmt.Sprintf(policyRecordFormat, r.sum, r.revision)
-	}
-	if err := writePrivateFile(filepath.Join(n.cfg.Data, policyRecordFile), record); err != nil {
-		return fmt.Errorf("record the content of policy_file: %w", err)
+// PolicyFileError returns why policy_file was not applied, until it is. Any later revision has the file's content.
+func (n *Node) PolicyFileError() error {
+	_, revision := n.Policy()
+	if failure := n.policyFileFailure.Load(); failure != nil && failure.kept == revision {
+		return failure.err
 	}
 	return nil
 }
+
+// policyAuthor implements server.Options.PolicyAuthor.
+func (n *Node) policyAuthor(p admission.Policy, caller string) (string, error) {
+	if !n.runsPolicyFile() || caller == appliedFromFile { // the node has just read the file, which may be a pipe
+		return caller, nil
+	}
+	file, err := LoadPolicy(n.cfg.PolicyFile)
+	if err == nil && samePolicy(file, p) {
+		return strings.TrimSpace(caller + " " + appliedFromFile), nil
+	}
+	fix := "put the change in that file and apply it, or start the node without policy_file"
+	if err != nil {
+		fix = "correct it first: " + err.Error()
+	}
+	path, _ := filepath.Abs(n.cfg.PolicyFile) // the caller does not know the node's working directory
+	return "", errinfo.New(codes.FailedPrecondition, errinfo.PolicyFromFile,
+		fmt.Sprintf("this node runs only the policy in its file %s; %s", cmp.Or(path, n.cfg.PolicyFile), fix), 0)
+}
+
+func samePolicy(a, b admission.Policy) bool { return proto.Equal(policy.ToProto(a), policy.ToProto(b)) }
