@@ -98,9 +98,12 @@ func (s *envoyService) ShouldRateLimit(ctx context.Context, in *ratelimitv3.Rate
 func invalidRateLimit(problems []ratelimit.Problem) error {
 	c := convert.NewChecker()
 	for _, p := range problems {
-		if p.Most > 0 {
+		switch {
+		case p.Most > 0:
 			c.Count(p.Field, p.Length, p.Most)
-		} else {
+		case p.Unknown:
+			c.Fail(p.Field, "is not in admit's version of Envoy's API, so nothing was charged; turn off the Envoy setting that sends it")
+		default:
 			c.Fail(p.Field, "is required")
 		}
 	}

@@ -26,7 +26,7 @@ const forwardAuthTimeout = 10 * time.Second
 // forwardAuthMark is an unknown protobuf field that marks a RateLimitRequest as coming from forward auth, since
 // Envoy's message has no field for that. writeRateLimit then returns the RateLimit headers of package limitheaders
 // instead of Envoy's. The mark travels with the request because those headers need the leader's bucket levels.
-var forwardAuthMark = protowire.AppendVarint(protowire.AppendTag(nil, brokenField-1, protowire.VarintType), 1)
+var forwardAuthMark = protowire.AppendVarint(protowire.AppendTag(nil, forwardauth.MarkField, protowire.VarintType), 1)
 
 func isForwardAuth(in *ratelimitv3.RateLimitRequest) bool {
 	return bytes.Equal(in.ProtoReflect().GetUnknown(), forwardAuthMark)

@@ -9,12 +9,15 @@ import (
 	"github.com/admitd/admit/internal/envoy/descriptor"
 )
 
+// MarkField is the number of the unknown protobuf field in which forward auth marks Envoy's messages.
+const MarkField = protowire.MaxValidNumber - 1
+
 // pathMark is an unknown protobuf field that marks an entry whose source is "path", since Envoy's message has no field
 // for that. It travels with a forwarded request, so that the leader folds the value and the rules' patterns.
-var pathMark = protowire.AppendVarint(protowire.AppendTag(nil, protowire.MaxValidNumber-1, protowire.VarintType), 1)
+var pathMark = protowire.AppendVarint(protowire.AppendTag(nil, MarkField, protowire.VarintType), 1)
 
 // exactMark marks an entry whose key is that of a path, but whose source is not. Envoy's own would be folded.
-var exactMark = protowire.AppendVarint(protowire.AppendTag(nil, protowire.MaxValidNumber-1, protowire.VarintType), 0)
+var exactMark = protowire.AppendVarint(protowire.AppendTag(nil, MarkField, protowire.VarintType), 0)
 
 // EnvoyEntry returns an entry of Envoy's request. isPath means that its source is "path".
 func EnvoyEntry(key, value string, isPath bool) *ratelimitcommonv3.RateLimitDescriptor_Entry {

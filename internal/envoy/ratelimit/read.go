@@ -7,6 +7,8 @@ import (
 	ratelimitcommonv3 "github.com/envoyproxy/go-control-plane/envoy/extensions/common/ratelimit/v3"
 	ratelimitv3 "github.com/envoyproxy/go-control-plane/envoy/service/ratelimit/v3"
 	typev3 "github.com/envoyproxy/go-control-plane/envoy/type/v3"
+	"google.golang.org/protobuf/encoding/protowire"
+	"google.golang.org/protobuf/proto"
 
 	"github.com/admitd/admit/admission"
 	"github.com/admitd/admit/internal/envoy/descriptor"
@@ -52,10 +54,11 @@ var limitUnits = map[typev3.RateLimitUnit]time.Duration{
 }
 
 // Problem is an invalid field. If Most is set, the field is a list whose Length is not between 1 and Most.
-// Otherwise the field is required but empty.
+// If Unknown is set, the field has a number that this version of Envoy's API lacks. Otherwise it is required but empty.
 type Problem struct {
 	Field        string
 	Length, Most int
+	Unknown      bool
 }
 
 // ReadRateLimit parses and validates a request. The result is usable only if there are no problems.
@@ -64,7 +67,10 @@ func ReadRateLimit(in *ratelimitv3.RateLimitRequest) (r *rateLimitRequest, probl
 		problems = append(problems, Problem{Field: "domain"})
 	}
 	if n := len(in.GetDescriptors()); n < 1 || n > apilimit.Descriptors {
-		problems = append(problems, Problem{"descriptors", n, apilimit.Descriptors})
+		problems = append(problems, Problem{Field: "descriptors", Length: n, Most: apilimit.Descriptors})
+	}
+	if number := unknownField(in); number != 0 {
+		problems = append(problems, Problem{Field: fmt.Sprint("field ", number), Unknown: true})
 	}
 	if problems != nil {
 		return nil, problems
@@ -72,8 +78,11 @@ func ReadRateLimit(in *ratelimitv3.RateLimitRequest) (r *rateLimitRequest, probl
 	r = &rateLimitRequest{Domain: in.GetDomain(), Descriptors: make([]askedDescriptor, len(in.GetDescriptors()))}
 	for i, d := range in.GetDescriptors() {
 		if n := len(d.GetEntries()); n < 1 || n > maxEntries {
-			problems = append(problems, Problem{fmt.Sprintf("descriptors[%d].entries", i), n, maxEntries})
+			problems = append(problems, Problem{Field: fmt.Sprintf("descriptors[%d].entries", i), Length: n, Most: maxEntries})
 			continue
+		}
+		if number := unknownField(d); number != 0 {
+			problems = append(problems, Problem{Field: fmt.Sprintf("descriptors[%d] field %d", i, number), Unknown: true})
 		}
 		for j, e := range d.GetEntries() {
 			if e.GetKey() == "" {
@@ -83,6 +92,20 @@ func ReadRateLimit(in *ratelimitv3.RateLimitRequest) (r *rateLimitRequest, probl
 		r.Descriptors[i] = readDescriptor(d, in.GetHitsAddend())
 	}
 	return r, problems
+}
+
+// unknownField returns the number of a field of m that this version of Envoy's API lacks, or 0. Such a field can change
+// what to charge, as a mode that only checks a quota does, so ignoring it is not safe.
+func unknownField(m proto.Message) protowire.Number {
+	unknown := m.ProtoReflect().GetUnknown()
+	if len(unknown) == 0 {
+		return 0
+	}
+	number, _, _ := protowire.ConsumeTag(unknown)
+	if number == forwardauth.MarkField {
+		return 0
+	}
+	return number
 }
 
 // readDescriptor parses a descriptor. addend is the request's hit count, used if the descriptor has none.

@@ -13,11 +13,13 @@ import (
 	typev3 "github.com/envoyproxy/go-control-plane/envoy/type/v3"
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
+	"google.golang.org/protobuf/encoding/protowire"
 	"google.golang.org/protobuf/types/known/wrapperspb"
 
 	"github.com/admitd/admit/admission"
 	"github.com/admitd/admit/internal/policy"
 	"github.com/admitd/admit/internal/rpc/apilimit"
+	"github.com/admitd/admit/internal/rpc/errinfo"
 	"github.com/admitd/admit/raftstore"
 )
 
@@ -248,6 +250,22 @@ func TestEnvoysRequestsThatAreNone(t *testing.T) {
 			if _, got := e.ShouldRateLimit(Soon(t), &ratelimitv3.RateLimitRequest{Domain: domain, Descriptors: []*rlDescriptor{login("a")}}); status.Code(got) != want {
 				t.Errorf("%v is told as %v", err, got)
 			}
+		}
+	}
+}
+
+// Envoy's API gains fields that change what to charge, such as a mode that only checks a quota.
+func TestEnvoysNewerFieldsAreRefused(t *testing.T) {
+	e := startEdge(t)
+	mode := protowire.AppendVarint(protowire.AppendTag(nil, 9, protowire.VarintType), 1)
+	inRequest := &ratelimitv3.RateLimitRequest{Domain: "edge", Descriptors: []*rlDescriptor{login("a")}}
+	inRequest.ProtoReflect().SetUnknown(mode)
+	inDescriptor := &ratelimitv3.RateLimitRequest{Domain: "edge", Descriptors: []*rlDescriptor{login("a"), login("b")}}
+	inDescriptor.Descriptors[1].ProtoReflect().SetUnknown(mode)
+	for field, in := range map[string]*ratelimitv3.RateLimitRequest{"field 9": inRequest, "descriptors[1] field 9": inDescriptor} {
+		_, err := e.ShouldRateLimit(Soon(t), in)
+		if status.Code(err) != codes.InvalidArgument || !errinfo.RejectsField(err, field) {
+			t.Errorf("%s: %v", field, err)
 		}
 	}
 }
