@@ -47,6 +47,7 @@ func (p Programs) path(name string) string { return filepath.Join(p.dir, name) }
 type Admit struct {
 	programs  Programs
 	policy    []byte
+	flags     []string
 	nodes     int
 	commit    string
 	core      string // to which the nodes are kept, or empty
@@ -69,6 +70,12 @@ func New(programs Programs, nodes int, commit string) *Admit {
 // WithPolicy replaces the benchmark's policy.
 func (a *Admit) WithPolicy(file []byte) *Admit {
 	a.policy = file
+	return a
+}
+
+// WithFlags adds flags to each node's command.
+func (a *Admit) WithFlags(flags ...string) *Admit {
+	a.flags = flags
 	return a
 }
 
@@ -170,6 +177,7 @@ func (a *Admit) settings(i int) []string {
 		"--data", filepath.Join(a.dir, nodeName(i)), "--grpc-addr", a.api[i], "--http-addr", a.web[i],
 		"--policy-file", filepath.Join(a.dir, "policy.yaml"), "--profiles", "true",
 	}
+	args = append(args, a.flags...)
 	if a.nodes == 1 {
 		return args
 	}

@@ -102,7 +102,7 @@ func measureAll(ctx context.Context, programs admitd.Programs, dir string, r rig
 	if err := errors.Join(os.Mkdir(dir, 0o755), os.WriteFile(filepath.Join(dir, "edited.yaml"), edited, 0o644)); err != nil {
 		return nil, err
 	}
-	r.node = admitd.New(programs, 1, "").WithPolicy(policy)
+	r.node = admitd.New(programs, 1, "").WithPolicy(policy).WithFlags("--test-mode") // it must accept edited.yaml
 	r.sidecar = admitd.NewSidecar(r.node)
 	defer func() { err = errors.Join(err, r.sidecar.Stop(), r.node.Stop()) }()
 	if err := r.node.Start(ctx, dir); err != nil {
