@@ -118,11 +118,6 @@ func TestHelmManifests(t *testing.T) {
 	if reflect.DeepEqual(nodes, render(t, withPolicy(t, "7"), "--set=config.log_level=debug")["StatefulSet/admit"].Spec.Template) {
 		t.Error("a change of settings does not restart the pods")
 	}
-	for value, want := range map[string]bool{"policy.force=true": true, "policy.drain=true": false} {
-		if args := render(t, withPolicy(t, "7"), "--set="+value)["Job/admit-policy"].Spec.Template.Spec.Containers[0].Args; slices.Contains(args, "--force") != want {
-			t.Errorf("%s: the Job's arguments are %q", value, args)
-		}
-	}
 	if _, ok := render(t)["Job/admit-policy"]; ok {
 		t.Error("there is a policy Job without a policy")
 	}
@@ -162,6 +157,8 @@ func TestHelmRejectsInvalidValues(t *testing.T) {
 		"config.shutdown_timeout=1m":       "config.shutdown_timeout (1m)",
 		"terminationGracePeriodSeconds=14": "config.drain_delay (5s)",
 		"offline.backup=newest":            "needs offline.args={restore}",
+		"policy.force=true":                "admitctl policy apply FILE --force",
+		"policy.drain=true":                "admitctl policy apply FILE --drain",
 	} {
 		if out, err := helmTemplate(t, "--set="+value).CombinedOutput(); err == nil || !strings.Contains(string(out), want) {
 			t.Errorf("%s: want an error with %q, got %v:\n%s", value, want, err, out)

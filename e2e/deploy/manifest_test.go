@@ -100,7 +100,11 @@ func render(t *testing.T, args ...string) manifests {
 		} else if err != nil {
 			t.Fatal(err)
 		}
-		all[o.Kind+"/"+o.Metadata.Name] = o
+		name := o.Kind + "/" + o.Metadata.Name
+		if _, ok := all[name]; ok {
+			t.Errorf("the chart renders %s twice, which Kustomize refuses", name)
+		}
+		all[name] = o
 	}
 }
 

@@ -42,7 +42,8 @@ func TestChart(t *testing.T) {
 	o.step("install", install)
 	o.step("rollout", func(o operator) { o.underLoad(func() { rollOut(o) }) })
 	o.step("one pod down", func(o operator) { o.underLoad(func() { changeWithAPodDown(o, k) }) })
-	o.step("policy", applyOnlyAChangedPolicy)
+	o.step("policy", applyThePolicyEveryTime)
+	o.step("forced policy", forceOnlyByHand)
 	o.step("failed rollout", func(o operator) { o.underLoad(func() { repairAFailedRollout(o) }) })
 	o.step("three five three", func(o operator) { o.underLoad(func() { scale(o) }) })
 	o.step("restore", func(o operator) {
@@ -108,21 +109,37 @@ func changeWithAPodDown(o operator, k *kubelet) {
 	o.awaitVoters(3)
 }
 
-func applyOnlyAChangedPolicy(o operator) {
-	const pending = "kubectl -n prod get configmap admit-policy-pending"
-	o.fails(pending, "NotFound")
+func applyThePolicyEveryTime(o operator) {
 	must(o.t, writeFile(filepath.Join(o.dir, "by-hand.yaml"), policy(31)))
 	o.run("admitctl policy apply by-hand.yaml")
-	o.run(upgrade + "--set-file policy.content=policy.yaml; admitctl policy get | grep 'max_active: 31'")
+	o.run(upgrade + "; admitctl policy get | grep 'max_active: 30'")
 
 	o.t.Log("a change whose Job did not succeed is tried again")
 	must(o.t, writeFile(filepath.Join(o.dir, "invalid.yaml"), policy(-1)))
 	for range 2 {
 		o.fails(upgrade+"--set-file policy.content=invalid.yaml --timeout 10s", "post-upgrade")
-		o.run(pending)
 	}
 	o.run(upgrade + "--set-file policy.content=policy.yaml; admitctl policy get | grep 'max_active: 30'")
-	o.fails(pending, "NotFound")
+}
+
+func forceOnlyByHand(o operator) {
+	const take = "admitctl exec quota --tenant acme --wait 0s -- true"
+	without := o.revision()
+	quota := append(policy(30), "- {name: quota, buckets: [{name: once, scope: TENANT, capacity: 1, one_shot: true}]}\n"...)
+	must(o.t, writeFile(filepath.Join(o.dir, "quota.yaml"), quota))
+	o.run(upgrade + "--set-file policy.content=quota.yaml; " + take)
+
+	o.t.Log("a rollback does not erase a spent quota")
+	o.fails(rollback+without, "admit-policy")
+	o.run("kubectl -n prod logs job/admit-policy | grep -e --force")
+	o.fails(upgrade, "another operation")
+	o.run(o.guide("pending-rollback"))
+	o.run(upgrade)
+	o.fails(take, "TENANT_")
+
+	o.refused(upgrade+"--set-file policy.content=policy.yaml --set policy.force=true", "once by hand")
+	o.run(o.guide("policy.yaml --force"))
+	o.run(rollback + without)
 }
 
 func repairAFailedRollout(o operator) {

@@ -16,15 +16,11 @@ tokensSecret: admit-tokens
 insecurePlaintext: false
 
 policy:
-  # The policy file: --set-file policy.content=policy.yaml. If empty, a new cluster gets the
-  # sample policy and Helm leaves the policy alone.
+  # The policy file: --set-file policy.content=policy.yaml. Every install, upgrade and rollback applies it.
+  # If empty, a new cluster gets the sample policy and Helm leaves the policy alone.
   content: ""
   # Existing Secret whose key "token" is the bearer token of the policy and quorum Jobs.
   tokenSecret: admit-policy-token
-  # Allow removing pools, lanes and categories that are in use; they drain first.
-  drain: false
-  # Allow a change that deletes stored data, such as a monthly budget's usage or a pool's events.
-  force: false
 
 # A Job that refuses an upgrade, rollback or scale-down that would lose the quorum.
 quorumCheck:

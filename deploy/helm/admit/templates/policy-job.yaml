@@ -1,39 +1,20 @@
+{{- /* --reuse-values from 0.7.0 sets both to false, so the schema lets them pass. */}}
+{{- range list "drain" "force" }}
+{{- if get $.Values.policy . }}
+{{- fail (printf "policy.%s no longer exists; run `admitctl policy apply FILE --%s` once by hand, and then upgrade without it (with --reuse-values, set it to false)" . .) }}
+{{- end }}
+{{- end }}
 {{- if .Values.policy.content }}
 {{- $name := include "admit.name" . }}
-{{- /*
-An upgrade applies the policy only if it has changed, or if the last change was never applied. A new release may read an
-unchanged file differently, and would then fail the Job after the feature level has risen, when nothing can roll back.
-A rollback reuses an old rendering, and helm template has no lookup, so they always apply it.
-*/}}
-{{- $live := lookup "v1" "ConfigMap" .Release.Namespace (print $name "-policy") }}
-{{- $pending := lookup "v1" "ConfigMap" .Release.Namespace (print $name "-policy-pending") }}
-{{- $before := "pre-install,pre-rollback" }}
-{{- $after := "post-install,post-rollback" }}
-{{- if or $pending (ne (dig "data" "policy.yaml" "" $live) .Values.policy.content) }}
-  {{- $before = print $before ",pre-upgrade" }}
-  {{- $after = print $after ",post-upgrade" }}
-{{- end }}
-{{- range $hooks, $deletion := dict $before "before-hook-creation" $after "before-hook-creation,hook-succeeded" }}
-# Exists from the start of a change of policy until the Job has succeeded: one hook creates it, and the other deletes it.
-apiVersion: v1
-kind: ConfigMap
-metadata:
-  name: {{ $name }}-policy-pending
-  labels: {{- include "admit.labels" $ | nindent 4 }}
-  annotations:
-    helm.sh/hook: {{ $hooks }}
-    helm.sh/hook-weight: "1"
-    helm.sh/hook-delete-policy: {{ $deletion }}
----
-{{- end }}
-# Nodes read policy_file when they start. This Job applies a change without a restart.
+# Nodes use policy_file only for a new cluster's first policy, and this Job applies every later one.
+# It never forces or drains, because a rollback would run those flags again.
 apiVersion: batch/v1
 kind: Job
 metadata:
   name: {{ $name }}-policy
   labels: {{- include "admit.labels" . | nindent 4 }}
   annotations:
-    helm.sh/hook: {{ $after }}
+    helm.sh/hook: post-install,post-upgrade,post-rollback
     helm.sh/hook-delete-policy: before-hook-creation,hook-succeeded
 spec:
   backoffLimit: 6
@@ -58,10 +39,6 @@ spec:
             - apply
             - /etc/admit/policy/policy.yaml
             - --addr={{ include "admit.host" . }}:7420
-            - --drain={{ .Values.policy.drain }}
-            {{- if .Values.policy.force }}
-            - --force
-            {{- end }}
             {{- if not .Values.insecurePlaintext }}
             - --ca-cert=/etc/admit/tls/ca.crt
             - --token-file=/etc/admit/token/token
