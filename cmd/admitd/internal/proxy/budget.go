@@ -92,8 +92,8 @@ func (t *budgetTurn) overBudget(ctx context.Context, shed *client.ShedError) *re
 	return refused
 }
 
-// fitRates lowers the reservation to the capacity of a rate limit that shares a budget's meter, and could never grant
-// the call's maximum. It reports whether it has. The call then empties that bucket, which keeps others from starting.
+// fitRates lowers the reservation to the capacity of a tenant's own rate limit that shares a budget's meter, and could
+// never grant the call's maximum. It reports whether it has. The call then empties that bucket, so others cannot start.
 func (t *budgetTurn) fitRates(shed *client.ShedError) (lowered bool) {
 	for _, l := range shed.Shed.GetBlocking() {
 		room := l.GetCapacity() - l.GetReserve()

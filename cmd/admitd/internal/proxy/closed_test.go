@@ -158,9 +158,9 @@ func TestConcurrentCallsExceedABudgetByAtMostOneCall(t *testing.T) {
 	}
 }
 
-func TestARateThatSharesABudgetsMeterGrantsACallWithoutALimit(t *testing.T) {
+func TestATenantsRateThatSharesABudgetsMeterGrantsACallWithoutALimit(t *testing.T) {
 	t.Parallel()
-	r := newRig(t, "buckets: [{name: b, scope: TENANT, capacity: 9000000, window: MONTH}, {name: r, scope: POOL, capacity: 30000, refill: 30000, period: 1m}]", generating(1))
+	r := newRig(t, "buckets: [{name: b, scope: TENANT, capacity: 9000000, window: MONTH}, {name: r, scope: TENANT, capacity: 30000, refill: 30000, period: 1m}]", generating(1))
 	r.start("provider: openai")
 	r.want(r.post("a", completions, "{}"), http.StatusOK, "")
 	r.want(r.post("a", completions, `{"prompt": "`+strings.Repeat("word", 40_000)+`"}`), http.StatusTooManyRequests, "NEVER_GRANTABLE")

@@ -48,9 +48,6 @@ func (c *call) keysOf(req *provider.Request, p *pool) (*client.Keys, *refusal) {
 
 // checkBudgetKeys refuses a call that would spend outside a KEY budget, because it lacks the budget's key.
 func (c *call) checkBudgetKeys(l *limits) *refusal {
-	if !c.api.Generates() && c.api.Kind != provider.Plain {
-		return nil
-	}
 	for name, b := range l.meters.Budgets {
 		key := b.GetKey()
 		if key == "" || c.keys.Map()[key] != "" {

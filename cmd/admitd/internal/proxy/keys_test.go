@@ -66,7 +66,7 @@ func TestALimitThatCannotCountDoesNotStart(t *testing.T) {
 	}
 }
 
-// A built-in node keeps its stored policy while policy_file is unchanged, and admitctl cannot reach it while it is down.
+// An embedded node keeps a stored policy that did not come from policy_file, and admitctl cannot reach it while it is down.
 func TestARefusedStartSaysHowToChangeThePolicy(t *testing.T) {
 	t.Parallel()
 	r := newRig(t, perUser, ok)

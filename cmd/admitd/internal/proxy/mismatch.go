@@ -3,6 +3,7 @@ package proxy
 import (
 	"cmp"
 	"fmt"
+	"maps"
 	"net/http"
 	"slices"
 	"strings"
@@ -27,11 +28,11 @@ func CheckCountable(policy *admitv1.Policy, routes []Route) (err error) {
 	return err
 }
 
-// checkCountable returns an error for a bucket that the routes' calls reach, and that would never count them.
+// checkCountable returns an error for a bucket that the routes' calls reach, and that cannot count them.
 func (p *pool) checkCountable(routes []*route) error {
-	for _, b := range p.buckets {
-		for _, r := range p.routesTo(b, routes) {
-			if err := r.checkCounts(b, p); err != nil {
+	for _, category := range slices.Sorted(maps.Keys(p.limits)) {
+		for _, r := range routes {
+			if err := r.checkCounts(p.limits[category], p); err != nil && r.selects(category, p) {
 				return err
 			}
 		}
@@ -39,37 +40,33 @@ func (p *pool) checkCountable(routes []*route) error {
 	return nil
 }
 
-// checkCounts returns an error if a bucket would not count the route's calls.
-func (r *route) checkCounts(b *admitv1.Bucket, p *pool) error {
-	switch key := b.GetKey(); {
-	case r.generic() && billing.MeterOf(b) != billing.NoMeter && b.GetCharge() != admitv1.Bucket_PERMIT:
-		return fmt.Errorf("provider: the bucket %q counts %s, which the route %s cannot read; set provider to openai, anthropic or gemini, or give the bucket categories that the route does not use",
-			b.GetName(), b.GetMeter(), r.name)
-	case key != "" && !r.fills(key) && (r.generic() || !p.records(key)):
-		return fmt.Errorf("keys: the bucket %q counts by the key %q, which the route %s never sends; add it to the route's keys, or give the bucket categories that the route does not use",
-			b.GetName(), key, r.name)
-	}
-	return nil
-}
-
-// checkCounted refuses a call that would pass a limit uncounted. The cluster's policy can gain such a limit at any time.
-func (c *call) checkCounted(p *pool, l *limits) *refusal {
-	if p.shadow || (!c.api.Generates() && c.api.Kind != provider.Plain) {
-		return nil
-	}
+// checkCounts returns an error if a bucket of a category would not count the route's calls, or would count them too high.
+func (r *route) checkCounts(l *limits, p *pool) error {
 	for _, b := range l.buckets {
-		if err := c.route.checkCounts(b, p); err != nil {
-			return refuse(http.StatusBadRequest, "INVALID_FIELD", "the proxy's configuration does not fit the policy: %v", err)
+		switch key, budget := b.GetKey(), l.meters.BudgetBeside(b); {
+		case r.generic() && billing.MeterOf(b) != billing.NoMeter && b.GetCharge() != admitv1.Bucket_PERMIT:
+			return fmt.Errorf("provider: the bucket %q counts %s, which the route %s cannot read; set provider to openai, anthropic or gemini, or give the bucket categories that the route does not use",
+				b.GetName(), b.GetMeter(), r.name)
+		case key != "" && !r.fills(key) && (r.generic() || !p.records(key)):
+			return fmt.Errorf("keys: the bucket %q counts by the key %q, which the route %s never sends; add it to the route's keys, or give the bucket categories that the route does not use",
+				b.GetName(), key, r.name)
+		case budget != "" && !r.generic():
+			return fmt.Errorf("meter: the budget %q and the rate limit %q share a meter, so one call on the route %s could reserve every tenant's rate; set the budget's meter to %s",
+				budget, b.GetName(), r.name, cmp.Or(billing.Quantity(billing.MeterOf(b)), llm.MeterTotal)+billing.BudgetSuffix)
 		}
 	}
 	return nil
 }
 
-// routesTo returns the routes whose calls may meet a bucket.
-func (p *pool) routesTo(b *admitv1.Bucket, routes []*route) []*route {
-	return slices.DeleteFunc(slices.Clone(routes), func(r *route) bool {
-		return hasCategories(b) && !slices.ContainsFunc(b.GetCategories(), func(category string) bool { return r.selects(category, p) })
-	})
+// checkCounted refuses a call that a limit cannot count. The cluster's policy can gain such a limit at any time.
+func (c *call) checkCounted(p *pool, l *limits) *refusal {
+	if !c.api.Generates() && c.api.Kind != provider.Plain {
+		return nil
+	}
+	if err := c.route.checkCounts(l, p); err != nil && !p.shadow {
+		return refuse(http.StatusBadRequest, "INVALID_FIELD", "the proxy's configuration does not fit the policy: %v", err)
+	}
+	return c.checkBudgetKeys(l)
 }
 
 // warnOfMismatch logs a warning for each part of a pool's policy that does not fit its routes' configuration.
@@ -98,7 +95,9 @@ func (w *poolWatcher) warnOfMismatch() {
 	}
 	for _, b := range p.buckets {
 		log := w.log.With("pool", w.name, "bucket", b.GetName())
-		reaching := p.routesTo(b, routes)
+		reaching := slices.DeleteFunc(slices.Clone(routes), func(r *route) bool {
+			return hasCategories(b) && !slices.ContainsFunc(b.GetCategories(), func(category string) bool { return r.selects(category, p) })
+		})
 		if b.GetKey() == "user" && p.records("user") && slices.ContainsFunc(reaching, func(r *route) bool { return !r.generic() && !r.fills("user") }) {
 			log.Warn("callers can avoid this KEY bucket, because only the request's body names its user; add the key to the route's keys, with caller: true or required: true", "key", "user")
 		}
@@ -162,14 +161,6 @@ func (r *route) sampleModels(category string) []string {
 
 func (r *route) fills(key string) bool {
 	return slices.ContainsFunc(r.Keys, func(k KeySource) bool { return k.Name == key })
-}
-
-// meters returns the meters of the buckets in the pool's last known policy.
-func (w *poolWatcher) meters() (all []string) {
-	for _, b := range cmp.Or(w.last.Load(), unknownPool).buckets {
-		all = append(all, b.GetMeter())
-	}
-	return all
 }
 
 // counts reports whether a bucket of any category has a meter for the quantity.

@@ -1,7 +1,6 @@
 package proxy
 
 import (
-	"cmp"
 	"maps"
 	"net/http"
 	"slices"
@@ -39,7 +38,7 @@ func (c *call) planUnder(p *pool) (*plan, *refusal) {
 	case l == nil:
 		return nil, refuse(http.StatusBadRequest, "INVALID_FIELD", "the pool has no category %.128q%s", category, p.validCategories(&c.caller))
 	}
-	if refused := cmp.Or(c.checkCounted(p, l), c.checkBudgetKeys(l)); refused != nil {
+	if refused := c.checkCounted(p, l); refused != nil {
 		return nil, refused
 	}
 	prefix := strings.TrimSuffix(r.Path, "/")
@@ -53,6 +52,9 @@ func (c *call) planUnder(p *pool) (*plan, *refusal) {
 			refused = refused.forPath(c.url.Path)
 		}
 		return nil, refused
+	}
+	if c.api.UnseenField != "" && len(l.meters.Budgets) > 0 {
+		r.log.Debug("the call is not all text, so it reserves the model's input limit", "request_id", c.id, "field", keyValue(c.api.UnseenField))
 	}
 	return &plan{policy: p, category: category, byModel: byModel, limits: l, scope: scopeOf(&c.api, l), bill: bill}, nil
 }

@@ -82,7 +82,7 @@ func (p *pool) categoryOf(model string) string {
 	} else if len(p.limits) == 1 { // it has no categories
 		return ""
 	}
-	names := append(provider.Spellings(model), baseModel(model))
+	names := append(provider.Spellings(model), provider.BaseModel(model))
 	if i := slices.IndexFunc(names, func(name string) bool { return p.limits[name] != nil }); i >= 0 {
 		return names[i]
 	}
@@ -98,19 +98,12 @@ func (p *pool) categoryOf(model string) string {
 	return ""
 }
 
-func baseModel(model string) string {
-	if rest, tuned := strings.CutPrefix(model, "ft:"); tuned {
-		model, _, _ = strings.Cut(rest, ":")
-	}
-	return model
-}
-
 var versionSuffix = regexp.MustCompile(`^(-\d+)*(-latest)?$`)
 
 // isVersionOf reports whether model is the category's model, or a dated or numbered version of it. It is false for
 // another model of the family, such as gpt-4o-mini for gpt-4o.
 func isVersionOf(model, category string) bool {
-	return category != "" && (model == category || slices.ContainsFunc(provider.Spellings(baseModel(model)), func(name string) bool {
+	return category != "" && (model == category || slices.ContainsFunc(provider.Spellings(provider.BaseModel(model)), func(name string) bool {
 		suffix, found := strings.CutPrefix(name, category)
 		return found && versionSuffix.MatchString(suffix)
 	}))

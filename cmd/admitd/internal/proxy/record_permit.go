@@ -28,7 +28,7 @@ type permitRecord struct {
 func (r *record) permitAttrs(c *call) [4]slog.Attr {
 	costs, actual := llm.MeterTotal+"=1", ""
 	if c.api.Kind != provider.Plain {
-		estimate := r.permit.estimate(c)
+		estimate := r.permit.estimate()
 		costs = listCosts(estimate)
 		if r.settled {
 			actual = listCosts(r.permit.bill.AllCosts(r.usage, r.money))
@@ -46,9 +46,8 @@ func (r *record) permitAttrs(c *call) [4]slog.Attr {
 // estimate returns the call's estimated costs, as rate limits reserve them, or less if the call asked for less. It
 // does not use a budget's larger reservation: the proxy lowers that until it fits, but a replay would refuse the
 // call for it.
-func (p permitRecord) estimate(c *call) billing.Costs {
-	price, _ := p.bill.Money(p.target, c.api.Expected())
-	costs := p.bill.AllCosts(c.api.Estimate, price)
+func (p permitRecord) estimate() billing.Costs {
+	costs := p.bill.Expected(p.target)
 	asked := billing.Costs{billing.NoMeter: p.work.Cost}
 	maps.Copy(asked, p.work.Costs.Map())
 	lowest := billing.Costs{}

@@ -19,6 +19,7 @@ import (
 	"github.com/admitd/admit/cmd/admitd/internal/proxy/provider"
 	"github.com/admitd/admit/cmd/admitd/internal/proxy/targets"
 	"github.com/admitd/admit/cmd/admitd/internal/reload"
+	"github.com/admitd/admit/internal/llm"
 )
 
 // This file puts routes into service, at the start and on a reload. A call keeps the route that it arrived on.
@@ -113,7 +114,7 @@ func (p *Proxy) install(ctx context.Context, routes []Route, secrets *credential
 		if err != nil {
 			return err
 		}
-		if err := r.CheckPrices(served.pool.meters()); err != nil {
+		if err := served.terms.CheckCacheRates(); err != nil && cmp.Or(served.pool.last.Load(), unknownPool).counts(llm.MeterMoney) {
 			return err
 		}
 		next.routes = append(next.routes, served)
@@ -124,7 +125,7 @@ func (p *Proxy) install(ctx context.Context, routes []Route, secrets *credential
 			if p.cfg.Embedded && len(old.routes) == 0 { // the node stops with the proxy, so admitctl cannot reach it
 				return fmt.Errorf("%w. To replace the stored policy with policy_file, start once with --force", err)
 			}
-			return fmt.Errorf("%w. To change the policy, run admitctl policy apply", err)
+			return fmt.Errorf("%w. To change the policy, edit its file and run admitctl policy apply", err)
 		}
 	}
 	for name, w := range next.pools {

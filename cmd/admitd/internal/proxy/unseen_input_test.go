@@ -76,3 +76,14 @@ func TestBackgroundCallsDoNotHoldUpTheirTenantsOthers(t *testing.T) {
 	}
 	r.want(r.post("a", completions, asking(1)), http.StatusOK, "")
 }
+
+func TestTheLogNamesTheFieldWithUnseenInput(t *testing.T) {
+	t.Parallel()
+	r := newRig(t, oneDollar, generating(1)).start(readsUpTo200k)
+	r.want(r.post("a", completions, asking(1)), http.StatusOK, "")
+	r.want(r.post("a", completions, withImage), http.StatusOK, "")
+	r.want(r.post("a", completions, `{"model": "big", "oracle": "on"}`), http.StatusOK, "")
+	if log := r.log.String(); strings.Count(log, " field=") != 2 || !strings.Contains(log, " field=messages") || !strings.Contains(log, " field=oracle") {
+		t.Errorf("the log is:\n%s", log)
+	}
+}

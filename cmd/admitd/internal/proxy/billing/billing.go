@@ -234,10 +234,10 @@ func (b *Bill) Reservation(target int) Costs {
 	return b.reserve(target, b.call.Expected(), b.Most(target), b.call.Most(b.limits), b.call.Guesses)
 }
 
-// Expected returns the costs of the call's estimate.
+// Expected returns the costs of the call's estimate, as AllCosts does.
 func (b *Bill) Expected(target int) Costs {
 	price, _ := b.Money(target, b.call.Expected())
-	return b.Costs(b.call.Estimate, price)
+	return b.AllCosts(b.call.Estimate, price)
 }
 
 // Lowered is like Reservation, but uses the input that the provider has reported instead of the estimate. It keeps

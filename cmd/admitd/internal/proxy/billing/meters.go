@@ -98,6 +98,16 @@ func (m *Meters) add(b *admitv1.Bucket) {
 	}
 }
 
+// BudgetBeside returns a budget on b's meter, if b is a rate limit that all tenants take from, or else "". A request has
+// one amount for each meter, so b would have to reserve a call's maximum too.
+func (m *Meters) BudgetBeside(b *admitv1.Bucket) string {
+	common := b.GetScope() == admitv1.Bucket_POOL || b.GetAllTenants()
+	if !common || IsBudget(b) || b.GetCharge() == admitv1.Bucket_PERMIT || b.GetCapacity() == 0 {
+		return ""
+	}
+	return m.uses[MeterOf(b)].budget
+}
+
 // limitsSpending reports whether a bucket counts money, or a budget counts tokens.
 func (m *Meters) limitsSpending() bool {
 	for _, use := range m.uses {

@@ -66,8 +66,7 @@ func (p *Prices) Own(prefix string, names ...string) (inFile Price) {
 // lists reports whether a model has a price under its full name. Unlike Own, it does not strip the date or region.
 func (p *Prices) lists(prefix, name string) bool {
 	names := []string{name, name[strings.LastIndexByte(name, '/')+1:]}
-	if tuned, isTuned := strings.CutPrefix(name, "ft:"); isTuned {
-		base, _, _ := strings.Cut(tuned, ":")
+	if base := provider.BaseModel(name); base != name {
 		names = append(names, "ft:"+base)
 	}
 	pattern := bestPattern(p.Tokens, names...)

@@ -15,8 +15,8 @@ const (
 	// typicalOutput is the most output tokens that Call.Estimate assumes for one answer. max_tokens is often far
 	// above what is used.
 	typicalOutput = 1024
-	// InputMargin is the percentage that budgets add to the estimate of a prompt.
-	InputMargin = 25
+	// inputMargin is the percentage that budgets add to the estimate of a prompt.
+	inputMargin = 25
 	// maxChoices is the largest n that the APIs accept.
 	maxChoices = 128
 	// maxWindow bounds Call.Window, and so how long a call keeps its permit.
@@ -61,16 +61,18 @@ type Call struct {
 	// ToolPrices are the operator's prices for one use of each hosted tool. See ReadTools.
 	ToolPrices   map[string]float64
 	OfferedTools []OfferedTool
+	// UnseenField is a top-level field that makes a budget reserve the model's input limit, or "".
+	UnseenField string
 
 	// fee names what the request asks for that costs money and that no usage reports, or is "".
 	fee string
 	// reserved is what OpenAI charges up front: the larger of the estimated input and max_tokens times Choices.
 	reserved int64
-	// mostInput is the estimated input plus InputMargin. Each choice of each prompt can generate up to maxTokens tokens
-	// of the Unit in output. A maxTokens of 0 means no limit.
-	mostInput, prompts, maxTokens int64
-	input, output                 Unit
-	unseen                        unseenInput
+	// mostInput is the estimated input plus inputMargin, and encrypted the same for encrypted text. Each choice of each
+	// prompt can generate up to maxTokens tokens of the Unit in output. A maxTokens of 0 means no limit.
+	mostInput, encrypted, prompts, maxTokens int64
+	input, output                            Unit
+	unseen                                   unseenInput
 }
 
 // Limits are the most tokens that a model reads and writes in one call.
@@ -80,11 +82,11 @@ type Limits struct{ Input, Output int64 }
 func (c *Call) ReadsMoreLater() bool { return c.unseen == unseenAtAnyTime }
 
 // Most returns the highest usage to assume, in the most expensive units that the request asks for. The input is the
-// estimate plus InputMargin, or at least the model's limit if the request is not all text.
+// estimate plus inputMargin. Encrypted text raises it up to the model's limit, and unseen input to that limit.
 func (c *Call) Most(model Limits) (most Usage) {
-	most[c.input] = c.mostInput
-	if c.unseen != noUnseenInput {
-		most[c.input] = max(c.mostInput, model.Input)
+	most[c.input] = max(c.mostInput, model.Input)
+	if c.unseen == noUnseenInput { // so its blobs are encrypted text
+		most[c.input] = min(most[c.input], c.mostInput+c.encrypted)
 	}
 	most[c.output] += min(cmp.Or(c.maxTokens, model.Output)*c.Choices, maxCount) * c.prompts
 	return most
@@ -184,14 +186,13 @@ func (r request) likelyBatchUsage() map[string]Usage {
 func (c *Call) estimate(req *Request, r request) {
 	c.Guesses = []string{llm.MeterOutput}
 	input, encrypted := r.tokens(known.prompt...)
-	c.Estimate[Input], c.input, c.unseen = input, inputUnit(req.Body), r.unseenInput()
+	c.Estimate[Input], c.input = input, inputUnit(req.Body)
+	c.unseen, c.UnseenField = r.unseenInput()
 	if c.fee == searchOptions {
-		c.unseen = unseenAtAnyTime
+		c.unseen, c.UnseenField = unseenAtAnyTime, searchOptions
 	}
-	if c.unseen == noUnseenInput { // so its blobs are encrypted text
-		input += encrypted + r.schemaTokens()
-	}
-	c.mostInput = input + input*InputMargin/100
+	input += r.schemaTokens()
+	c.mostInput, c.encrypted = input+input*inputMargin/100, encrypted+encrypted*inputMargin/100
 
 	limit, output := r.count(known.maxTokens...), Output
 	if bytes.Contains(r["modalities"], []byte(`"audio"`)) {

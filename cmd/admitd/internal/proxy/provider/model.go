@@ -1,11 +1,8 @@
 package provider
 
 import (
-	"bytes"
 	"cmp"
 	"encoding/json"
-	"io"
-	"mime"
 	"mime/multipart"
 	"net/http"
 	"regexp"
@@ -29,33 +26,16 @@ func (req *Request) Rename(model string) {
 		fields["model"] = encode(model)
 		req.Body = encode(fields)
 	default:
-		req.Body = renameInForm(req.ContentType, req.Body, model)
-	}
-}
-
-// renameInForm replaces the model field of a multipart form. It returns a malformed form unchanged, for the target to
-// refuse.
-func renameInForm(contentType string, body []byte, model string) []byte {
-	var out bytes.Buffer
-	_, params, _ := mime.ParseMediaType(contentType)
-	from, to := multipart.NewReader(bytes.NewReader(body), params["boundary"]), multipart.NewWriter(&out)
-	err := to.SetBoundary(params["boundary"])
-	for err == nil {
-		var part *multipart.Part
-		if part, err = from.NextRawPart(); err != nil {
-			break
+		renamed, err := req.editForm(func(part *multipart.Part, content []byte) ([]byte, error) {
+			if part.FormName() == "model" {
+				return []byte(model), nil
+			}
+			return content, nil
+		})
+		if err == nil { // a malformed form is for the target to refuse
+			req.Body = renamed
 		}
-		var content io.Reader = part
-		if part.FormName() == "model" {
-			content = strings.NewReader(model)
-		}
-		w, _ := to.CreatePart(part.Header) // writing to a buffer cannot fail
-		_, err = io.Copy(w, content)
 	}
-	if err != io.EOF || to.Close() != nil {
-		return body
-	}
-	return out.Bytes()
 }
 
 // ListsModels reports whether the request asks for the list of models, or for the one with a name.

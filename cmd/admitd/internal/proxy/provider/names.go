@@ -33,8 +33,7 @@ func Spellings(model string) []string {
 			all = append(all, name)
 		}
 	}
-	if tuned, isTuned := strings.CutPrefix(model, "ft:"); isTuned { // it has its own price
-		base, _, _ := strings.Cut(tuned, ":")
+	if base := BaseModel(model); base != model { // it has its own price
 		add("ft:" + base)
 	}
 	add(model[strings.LastIndexByte(model, '/')+1:])
@@ -52,6 +51,14 @@ func Spellings(model string) []string {
 		add(model[:at[0]])
 	}
 	return all
+}
+
+// BaseModel returns the model from which one such as ft:gpt-4o:acme was fine-tuned, or else the model itself.
+func BaseModel(model string) string {
+	if rest, tuned := strings.CutPrefix(model, "ft:"); tuned {
+		model, _, _ = strings.Cut(rest, ":")
+	}
+	return model
 }
 
 // mayEndInSnapshot is a cheap check that lets most names skip the snapshotSuffix regular expression.

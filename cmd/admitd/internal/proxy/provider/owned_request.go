@@ -46,7 +46,7 @@ func (req *Request) UntagIDs(p OwnedPath, query string, untag Untag) error {
 		return errUnreadBatch
 	}
 	var body []byte
-	kind, params, _ := mime.ParseMediaType(req.ContentType)
+	kind, _, _ := mime.ParseMediaType(req.ContentType)
 	_, err := req.parse()
 	switch {
 	case err == nil:
@@ -56,7 +56,10 @@ func (req *Request) UntagIDs(p OwnedPath, query string, untag Untag) error {
 		}
 	case bytes.HasPrefix(bytes.TrimSpace(req.Body), []byte("{")), isOneOf(historyKinds, p.kind): // Google accepts invalid JSON
 	case strings.HasPrefix(kind, "multipart/"):
-		body, err = p.untagForm(req.Body, params["boundary"], req.Field("purpose") == "batch", untag)
+		batch := req.Field("purpose") == "batch"
+		body, err = req.editForm(func(part *multipart.Part, content []byte) ([]byte, error) {
+			return p.untagPart(part, content, batch, untag)
+		})
 	case p.kind == "":
 		return nil
 	}
@@ -145,38 +148,7 @@ func untagName(key, name string, untag Untag) (string, error) {
 	return before + id + after, nil
 }
 
-// untagForm replaces the IDs in the fields of a multipart body, and with batch also in the requests of its file. It
-// returns the body itself if that has no ID.
-func (p OwnedPath) untagForm(body []byte, boundary string, batch bool, untag Untag) ([]byte, error) {
-	var out bytes.Buffer
-	var changed bool
-	parts, form := multipart.NewReader(bytes.NewReader(body), boundary), multipart.NewWriter(&out)
-	err := form.SetBoundary(boundary)
-	for err == nil {
-		var part *multipart.Part
-		part, err = parts.NextPart()
-		if err != nil {
-			break
-		}
-		content, _ := io.ReadAll(part) // NextPart repeats the error
-		untagged, refused := p.untagPart(part, content, batch, untag)
-		if refused != nil {
-			return nil, refused
-		}
-		changed = changed || !bytes.Equal(untagged, content)
-		w, _ := form.CreatePart(part.Header) // a Buffer does not fail
-		_, _ = w.Write(untagged)
-	}
-	switch {
-	case err != io.EOF:
-		return nil, fmt.Errorf("the multipart body is invalid: %w", err)
-	case !changed:
-		return body, nil
-	}
-	_ = form.Close()
-	return out.Bytes(), nil
-}
-
+// untagPart replaces the IDs in a field of a multipart body, and with batch also in the requests of its file.
 func (p OwnedPath) untagPart(part *multipart.Part, content []byte, batch bool, untag Untag) ([]byte, error) {
 	switch name := part.FormName(); {
 	case batch && name == "file":

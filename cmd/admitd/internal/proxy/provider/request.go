@@ -51,6 +51,38 @@ func parseForm(contentType string, body []byte) request {
 	}
 }
 
+// editForm returns a multipart body with the content that edit returns for each part, or the body itself if none changes.
+func (req *Request) editForm(edit func(part *multipart.Part, content []byte) ([]byte, error)) ([]byte, error) {
+	var out bytes.Buffer
+	var changed bool
+	_, params, _ := mime.ParseMediaType(req.ContentType)
+	parts, form := multipart.NewReader(bytes.NewReader(req.Body), params["boundary"]), multipart.NewWriter(&out)
+	err := form.SetBoundary(params["boundary"])
+	for err == nil {
+		var part *multipart.Part
+		part, err = parts.NextPart()
+		if err != nil {
+			break
+		}
+		content, _ := io.ReadAll(part) // NextPart repeats the error
+		edited, refused := edit(part, content)
+		if refused != nil {
+			return nil, refused
+		}
+		changed = changed || !bytes.Equal(edited, content)
+		w, _ := form.CreatePart(part.Header) // a Buffer does not fail
+		_, _ = w.Write(edited)
+	}
+	switch {
+	case err != io.EOF:
+		return nil, fmt.Errorf("the multipart body is invalid: %w", err)
+	case !changed:
+		return req.Body, nil
+	}
+	_ = form.Close()
+	return out.Bytes(), nil
+}
+
 // parse parses the body, and caches the result. If the body is not JSON, it returns the fields of a multipart form
 // together with the JSON error.
 func (req *Request) parse() (request, error) {

@@ -59,20 +59,20 @@ func setOf(names string) map[string]bool {
 	return set
 }
 
-func (r request) unseenInput() (unseen unseenInput) {
+func (r request) unseenInput() (unseen unseenInput, field string) {
 	for name, value := range r {
 		switch {
 		case settings[name] || isBlank(value):
 		case !contentFields[name]:
-			return unseenAtAnyTime
+			return unseenAtAnyTime, name
 		case value[0] != '"' && !readText(jsontext.NewDecoder(bytes.NewBuffer(value), jsontext.AllowDuplicateNames(true), jsontext.AllowInvalidUTF8(true)), false):
-			unseen = unseenAtStart
+			unseen, field = unseenAtStart, name
 		}
 	}
 	if slices.ContainsFunc(append(r.tools(), r.object("toolConfig").tools()...), request.mayBeHosted) {
-		return unseenAtAnyTime
+		return unseenAtAnyTime, "tools"
 	}
-	return unseen
+	return unseen, field
 }
 
 func (r request) schemaTokens() (n int64) {

@@ -45,7 +45,7 @@ func TestOnlyKnownTextShowsItsSize(t *testing.T) {
 	} {
 		for _, body := range bodies {
 			r, err := parseRequest([]byte(body))
-			if got := r.unseenInput(); got != want || err != nil {
+			if got, field := r.unseenInput(); got != want || (field == "") != (want == noUnseenInput) || err != nil {
 				t.Errorf("got %d and %v, want %d for %s", got, err, want, body)
 			}
 		}
@@ -61,6 +61,16 @@ func TestABudgetCountsSchemasAndEncryptedText(t *testing.T) {
 		c, err := readCall(&Request{Method: "POST", Path: "/v1/responses", Body: []byte(body)})
 		if got := c.Most(Limits{Input: 1e6})[Input]; got/100 != 625 || err != nil {
 			t.Errorf("%.50s reserves %d, with %v; want 50,000 and the margin", body, got, err)
+		}
+	}
+}
+
+func TestOnlyEncryptedTextIsCappedAtTheInputLimit(t *testing.T) {
+	long := strings.Repeat("word", 50_000)
+	for field, want := range map[string]int64{"encrypted_content": 10_000, "text": 62_500} {
+		c, err := readCall(&Request{Method: "POST", Path: "/v1/responses", Body: []byte(`{"input": [{"type": "compaction", "` + field + `": "` + long + `"}]}`)})
+		if got := c.Most(Limits{Input: 10_000})[Input]; got/100 != want/100 || err != nil {
+			t.Errorf("%s reserves %d, with %v; want %d", field, got, err, want)
 		}
 	}
 }
