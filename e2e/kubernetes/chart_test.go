@@ -135,7 +135,7 @@ func forceOnlyByHand(o operator) {
 	o.fails(upgrade, "another operation")
 	o.run(o.guide("pending-rollback"))
 	o.run(upgrade)
-	o.fails(take, "TENANT_")
+	o.fails(take, "EXHAUSTED by once")
 
 	o.refused(upgrade+"--set-file policy.content=policy.yaml --set policy.force=true", "once by hand")
 	o.run(o.guide("policy.yaml --force"))
