@@ -47,6 +47,8 @@ type ApplyPolicy struct {
 	AppliedBy string
 	// Force allows a policy that erases the usage of window or one_shot buckets, or deletes other stored data.
 	Force bool
+	// Relabel makes AppliedBy replace the author of the current revision if the policy is unchanged.
+	Relabel bool
 }
 
 // PutTenants sets or removes runtime overrides, atomically. Their unset fields come from the policy's override, the

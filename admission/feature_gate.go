@@ -36,3 +36,11 @@ func (l FeatureLevel) upgradeRequired(required FeatureLevel, feature, subject st
 		Meta: []string{"feature", feature, "required_level", fmt.Sprint(required), "feature_level", fmt.Sprint(l)},
 	}
 }
+
+// RequiredLevel implements GatedOp.
+func (op ApplyPolicy) RequiredLevel() (FeatureLevel, string) {
+	if op.Relabel {
+		return Level11, "relabel"
+	}
+	return 0, ""
+}

@@ -18,6 +18,11 @@ func TestANewOperationWaitsForItsLevel(t *testing.T) {
 	}
 }
 
+func TestARelabelWaitsForItsLevel(t *testing.T) {
+	want(t, "at its level", Level11.Check(ApplyPolicy{Relabel: true}), nil)
+	want(t, "below its level", Level10.Check(ApplyPolicy{Relabel: true}).Reason, UpgradeRequired)
+}
+
 func TestOrdinaryNamesWaitForTheirLevel(t *testing.T) {
 	const tenant, name = "o'brien@example.com", "a b?"
 	job := func(j JobSpec) Op { return &Schedule{Jobs: []JobSpec{{Tenant: "acme", Key: "k"}, j}} }

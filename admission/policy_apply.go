@@ -16,6 +16,9 @@ import (
 // applyPolicy replaces the policy. Pools, lanes and buckets keep their state by name.
 func (s *State) applyPolicy(op ApplyPolicy) *PolicyResult {
 	res, left := s.tryPolicy(op)
+	if op.Relabel && res.Err == nil && !res.Changed {
+		s.appliedBy = op.AppliedBy
+	}
 	if res.Changed {
 		s.finishRollouts()
 		previous := s.policy

@@ -37,6 +37,8 @@ type envoyService struct {
 	urlWarning logThrottle
 	// fullWarning throttles the warnings about pools that are full.
 	fullWarning logThrottle
+	// invalidWarning throttles the warnings about invalid requests.
+	invalidWarning logThrottle
 }
 
 // envoyHealthName is the gRPC health service that envoyproxy/ratelimit reports.
@@ -45,7 +47,11 @@ const envoyHealthName = "ratelimit"
 func (s *envoyService) ShouldRateLimit(ctx context.Context, in *ratelimitv3.RateLimitRequest) (*ratelimitv3.RateLimitResponse, error) {
 	asked, problems := ratelimit.ReadRateLimit(in)
 	if problems != nil {
-		return nil, invalidRateLimit(problems)
+		err := invalidRateLimit(problems)
+		if s.invalidWarning.allow() { // Envoy shows no error, and by default lets the request through
+			s.log.Warn("refused an invalid request from Envoy", "error", err)
+		}
+		return nil, err
 	}
 	rules := s.rules.current(s.store)
 	q := asked.By(rules.pools[in.GetDomain()])

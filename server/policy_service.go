@@ -19,8 +19,8 @@ type policyService struct {
 	store Store
 	reads reads
 	log   *slog.Logger
-	// author is Options.PolicyAuthor.
-	author func(p admission.Policy, caller string) (string, error)
+	// vet is Options.VetPolicy, or nil.
+	vet func(*admission.ApplyPolicy) error
 }
 
 func (s *policyService) ApplyPolicy(ctx context.Context, in *admitv1.ApplyPolicyRequest) (*admitv1.ApplyPolicyResponse, error) {
@@ -32,9 +32,8 @@ func (s *policyService) ApplyPolicy(ctx context.Context, in *admitv1.ApplyPolicy
 		return s.checkPolicy(ctx, op)
 	}
 	op.AppliedBy = historyName(identityOf(ctx).Name)
-	if s.author != nil {
-		op.AppliedBy, err = s.author(op.Policy, op.AppliedBy)
-		if err != nil {
+	if s.vet != nil {
+		if err := s.vet(&op); err != nil {
 			return nil, err
 		}
 	}

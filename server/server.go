@@ -105,9 +105,8 @@ type Options struct {
 	Starting bool
 	// MemoryLimit is Go's memory limit in bytes, of which the calls that wait may take a part. 0 means no limit.
 	MemoryLimit int64
-	// PolicyAuthor returns the name that the history shows for a caller's policy, or the status that refuses it.
-	// Nil accepts every policy under the caller's name.
-	PolicyAuthor func(p admission.Policy, caller string) (string, error)
+	// VetPolicy sees each ApplyPolicy before it is logged. It may change the author, or return the status that refuses it.
+	VetPolicy func(*admission.ApplyPolicy) error
 }
 
 // New returns a server for store, and registers its metrics with reg. It fails if they are
@@ -159,7 +158,7 @@ func New(store Store, opts Options, log *slog.Logger, reg prometheus.Registerer)
 	admitv1.RegisterDueWorkServiceServer(api, newDueWorkService(store, reads, workers))
 	s.events = eventhub.New(store)
 	admitv1.RegisterEventServiceServer(api, &eventService{store: store, reads: reads, hub: s.events})
-	admitv1.RegisterPolicyServiceServer(api, &policyService{store: store, reads: reads, log: log, author: opts.PolicyAuthor})
+	admitv1.RegisterPolicyServiceServer(api, &policyService{store: store, reads: reads, log: log, vet: opts.VetPolicy})
 	admitv1.RegisterStatusServiceServer(api, newStatusService(reads, past, debug, store.NodeID()))
 	admitv1.RegisterUsageServiceServer(api, &usageService{longReads: newLongReads(reads), store: store, log: log})
 	admitv1.RegisterClusterServiceServer(api, &clusterService{members: store, reads: reads, log: log})

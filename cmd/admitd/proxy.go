@@ -96,11 +96,11 @@ func runProxy(ctx context.Context, cfg config.Proxy, load func() (config.Proxy, 
 		}
 		return proxy.Run(ctx, served, log, func(p *proxy.Proxy) {
 			if n != nil {
-				p.RecordReload(reload.Policy, n.PolicyFileError())
+				p.WatchReload(reload.Policy, func() bool { return n.PolicyFileError() != nil })
 			}
 			go onSIGHUP(func() {
 				if n != nil { // apply the policy first, because a new route may need a new pool
-					p.RecordReload(reload.Policy, reloadPolicy(ctx, p, n, cfg, load, log))
+					reloadPolicy(ctx, p, n, cfg, load)
 				}
 				p.Reload()
 				reloadRoutes(ctx, p, cfg, load, log)
@@ -166,17 +166,17 @@ func checkRoutesFitPolicy(cfg config.Proxy) (wrong error) {
 }
 
 // reloadPolicy applies the policy file, unless the routes that will serve under it cannot count its limits.
-func reloadPolicy(ctx context.Context, p *proxy.Proxy, n *node.Node, running config.Proxy, load func() (config.Proxy, error), log *slog.Logger) error {
+func reloadPolicy(ctx context.Context, p *proxy.Proxy, n *node.Node, running config.Proxy, load func() (config.Proxy, error)) {
 	file, err := load()
 	next, _ := running.WithRoutesOf(file)
 	if err != nil || next.Validate() != nil || proxy.Check(next.Config) != nil {
 		next.Routes = p.Routes()
 	}
 	if err := checkRoutesFitPolicy(next); err != nil {
-		log.Error("the policy file does not fit the routes; keeping the current policy", "policy_file", running.PolicyFile, "error", err)
-		return err
+		n.ReportPolicyFile(fmt.Errorf("it does not fit the routes: %w", err))
+		return
 	}
-	return n.ApplyPolicyFile(ctx)
+	_ = n.ApplyPolicyFile(ctx) // the node reports a failure
 }
 
 func reloadRoutes(ctx context.Context, p *proxy.Proxy, running config.Proxy, load func() (config.Proxy, error), log *slog.Logger) {

@@ -49,7 +49,7 @@ func everyOp() []admission.Op {
 			part := &op.Parts[0]
 			part.Key, part.WhenFull, part.Overdraw = "k", admission.FullGrow, true
 		case admission.ApplyPolicy:
-			op.AppliedBy, op.Policy, op.Force = "alice", fullPolicy(), true
+			op.AppliedBy, op.Policy, op.Force, op.Relabel = "alice", fullPolicy(), true, true
 			ops[i] = op
 		}
 	}

@@ -199,7 +199,7 @@ func memoryLimit() int64 {
 }
 
 func (n *Node) serveGRPC(context.Context) (err error) {
-	opts := server.Options{TLS: n.security.grpcTLS(), Guard: n.security.guard, Starting: true, MemoryLimit: memoryLimit(), PolicyAuthor: n.policyAuthor}
+	opts := server.Options{TLS: n.security.grpcTLS(), Guard: n.security.guard, Starting: true, MemoryLimit: memoryLimit(), VetPolicy: n.vetPolicy}
 	if n.traces != nil {
 		opts.Traces = n.traces
 	}

@@ -144,6 +144,29 @@ func TestAFileDoesNotReplaceAPolicyFromElsewhere(t *testing.T) {
 	wantSlots(t, "the next edit", n, 70)
 }
 
+func TestAFileThatMatchesThePolicyBecomesItsOwner(t *testing.T) {
+	for _, byHand := range []bool{false, true} {
+		cfg := testConfig(t)
+		n := startNode(t, cfg)
+		applyByHand(t, n, 5)
+		n.Stop()
+		cfg.PolicyFile = filepath.Join(t.TempDir(), "policy.yaml")
+		write(t, cfg.PolicyFile, poolWithSlots(10))
+		n = startNode(t, cfg)
+		if byHand {
+			write(t, cfg.PolicyFile, poolWithSlots(5))
+			applyByHand(t, n, 5)
+		} else {
+			n = restartWith(t, n, poolWithSlots(5))
+		}
+		wantAlert(t, "the file has the stored policy", n, false)
+		if current, _ := n.currentRevision(); current.Revision != 2 || current.AppliedBy != "ops (policy_file)" {
+			t.Errorf("revision %d was applied by %q", current.Revision, current.AppliedBy)
+		}
+		wantSlots(t, "the next edit", restartWith(t, n, poolWithSlots(2)), 2)
+	}
+}
+
 func TestATestNodeAcceptsAnotherPolicy(t *testing.T) {
 	cfg := withPolicy(t, poolWithSlots(1))
 	cfg.TestMode = true

@@ -50,17 +50,17 @@ func (n *Node) followPolicyFile(ctx context.Context, force bool) error {
 	if n.cfg.PolicyFile == "" {
 		return nil
 	}
-	var current admission.RevisionRow
-	n.store.View(func(st *admission.State, _ admission.Instant, _ admission.Wall) { current, _ = st.RevisionOf(0) })
+	current, _ := n.currentRevision()
 	file, err := LoadPolicy(n.cfg.PolicyFile)
+	same := err == nil && samePolicy(file, current.Policy)
 	switch {
-	case err == nil && samePolicy(file, current.Policy):
+	case same && (!n.runsPolicyFile() || cameFromFile(current)):
 	case !n.runsPolicyFile():
 		n.log.Warn("policy_file differs from the policy in force, and is used only for the first policy; to change the policy, run admitctl policy apply",
 			"policy_file", n.cfg.PolicyFile, "policy", current.Revision)
 		return nil
 	case err != nil:
-	case force || current.AppliedBy == appliedAtStartup || strings.HasSuffix(current.AppliedBy, appliedFromFile):
+	case same || force || cameFromFile(current):
 		_, err = n.server.ApplyPolicy(ctx, appliedFromFile, &admitv1.ApplyPolicyRequest{Policy: policy.ToProto(file), Drain: force, Force: force})
 		if err == nil {
 			n.log.Info("applied the policy file", "policy_file", n.cfg.PolicyFile)
@@ -93,22 +93,50 @@ func (n *Node) PolicyFileError() error {
 	return nil
 }
 
-// policyAuthor implements server.Options.PolicyAuthor.
-func (n *Node) policyAuthor(p admission.Policy, caller string) (string, error) {
-	if !n.runsPolicyFile() || caller == appliedFromFile { // the node has just read the file, which may be a pipe
-		return caller, nil
+// vetPolicy refuses any policy but that of policy_file, and marks the revision that has it.
+func (n *Node) vetPolicy(op *admission.ApplyPolicy) error {
+	if !n.runsPolicyFile() {
+		return nil
 	}
+	if op.AppliedBy != appliedFromFile { // or the node has just read the file, which may be a pipe
+		if err := n.checkIsPolicyFile(op.Policy); err != nil {
+			return err
+		}
+		op.AppliedBy = markAuthor(op.AppliedBy)
+	}
+	if current, level := n.currentRevision(); samePolicy(op.Policy, current.Policy) { // there will be no new revision
+		op.AppliedBy, op.Relabel = markAuthor(current.AppliedBy), !cameFromFile(current) && level >= admission.Level11
+		n.ReportPolicyFile(nil)
+	}
+	return nil
+}
+
+func (n *Node) checkIsPolicyFile(p admission.Policy) error {
 	file, err := LoadPolicy(n.cfg.PolicyFile)
 	if err == nil && samePolicy(file, p) {
-		return strings.TrimSpace(caller + " " + appliedFromFile), nil
+		return nil
 	}
 	fix := "put the change in that file and apply it, or start the node without policy_file"
 	if err != nil {
 		fix = "correct it first: " + err.Error()
 	}
 	path, _ := filepath.Abs(n.cfg.PolicyFile) // the caller does not know the node's working directory
-	return "", errinfo.New(codes.FailedPrecondition, errinfo.PolicyFromFile,
+	return errinfo.New(codes.FailedPrecondition, errinfo.PolicyFromFile,
 		fmt.Sprintf("this node runs only the policy in its file %s; %s", cmp.Or(path, n.cfg.PolicyFile), fix), 0)
+}
+
+func (n *Node) currentRevision() (current admission.RevisionRow, level admission.FeatureLevel) {
+	n.store.View(func(st *admission.State, _ admission.Instant, _ admission.Wall) {
+		current, _ = st.RevisionOf(0) // the current one is always kept
+		level = st.FeatureLevel()
+	})
+	return current, level
+}
+
+func markAuthor(name string) string { return strings.TrimSpace(name + " " + appliedFromFile) }
+
+func cameFromFile(r admission.RevisionRow) bool {
+	return r.AppliedBy == appliedAtStartup || strings.HasSuffix(r.AppliedBy, appliedFromFile)
 }
 
 func samePolicy(a, b admission.Policy) bool { return proto.Equal(policy.ToProto(a), policy.ToProto(b)) }

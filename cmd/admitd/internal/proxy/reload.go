@@ -49,6 +49,9 @@ func (p *Proxy) exportReloads(reg prometheus.Registerer) {
 // RecordReload exports the result of reloading files that the proxy does not read itself.
 func (p *Proxy) RecordReload(files reload.Files, err error) { p.reloads.Record(files, err) }
 
+// WatchReload is RecordReload for a result that can change without a reload.
+func (p *Proxy) WatchReload(files reload.Files, failed func() bool) { p.reloads.Watch(files, failed) }
+
 // Reload reads the keys and the certificate again. A bad file keeps its previous content.
 func (p *Proxy) Reload() {
 	p.reloading.Lock()
@@ -209,7 +212,7 @@ func readPools(ctx context.Context, pools map[string]*poolWatcher) error {
 	for _, name := range slices.Sorted(maps.Keys(pools)) {
 		switch st := status.Convert(pools[name].err()); st.Code() {
 		case codes.NotFound, codes.InvalidArgument:
-			return fmt.Errorf("pool: the policy has no pool %q; apply a policy that has it, or name another", name)
+			return fmt.Errorf("pool: the policy has no pool %q; apply a policy that has it, or name another. If only policy_file has it, start once with --force", name)
 		case codes.Unauthenticated, codes.PermissionDenied:
 			return fmt.Errorf("cluster: the proxy needs a credential with the role dispatcher for the pool %q: %s", name, st.Message())
 		case codes.Unimplemented:

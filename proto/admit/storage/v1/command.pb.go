@@ -1189,7 +1189,9 @@ type ApplyPolicy struct {
 	AppliedBy string `protobuf:"bytes,4,opt,name=applied_by,json=appliedBy,proto3" json:"applied_by,omitempty"`
 	// Whether it may erase window and one_shot usage or days of a usage ledger, or remove a plan that
 	// runtime overrides name. From feature level 3 on.
-	Force         bool `protobuf:"varint,5,opt,name=force,proto3" json:"force,omitempty"`
+	Force bool `protobuf:"varint,5,opt,name=force,proto3" json:"force,omitempty"`
+	// Whether applied_by replaces the author of the current revision if the policy is unchanged. Level 11.
+	Relabel       bool `protobuf:"varint,6,opt,name=relabel,proto3" json:"relabel,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1255,6 +1257,13 @@ func (x *ApplyPolicy) GetAppliedBy() string {
 func (x *ApplyPolicy) GetForce() bool {
 	if x != nil {
 		return x.Force
+	}
+	return false
+}
+
+func (x *ApplyPolicy) GetRelabel() bool {
+	if x != nil {
+		return x.Relabel
 	}
 	return false
 }
@@ -3045,14 +3054,15 @@ const file_admit_storage_v1_command_proto_rawDesc = "" +
 	"\x05level\x18\x01 \x01(\rR\x05level\x12\x16\n" +
 	"\x06secret\x18\x02 \x01(\tR\x06secret\"\x1d\n" +
 	"\tTermStart\x12\x10\n" +
-	"\x03gap\x18\x01 \x01(\x03R\x03gap\"\xb7\x01\n" +
+	"\x03gap\x18\x01 \x01(\x03R\x03gap\"\xd1\x01\n" +
 	"\vApplyPolicy\x120\n" +
 	"\x06policy\x18\x01 \x01(\v2\x18.admit.storage.v1.PolicyR\x06policy\x12+\n" +
 	"\x11expected_revision\x18\x02 \x01(\x12R\x10expectedRevision\x12\x14\n" +
 	"\x05drain\x18\x03 \x01(\bR\x05drain\x12\x1d\n" +
 	"\n" +
 	"applied_by\x18\x04 \x01(\tR\tappliedBy\x12\x14\n" +
-	"\x05force\x18\x05 \x01(\bR\x05force\"Q\n" +
+	"\x05force\x18\x05 \x01(\bR\x05force\x12\x18\n" +
+	"\arelabel\x18\x06 \x01(\bR\arelabel\"Q\n" +
 	"\n" +
 	"PutTenants\x12\x12\n" +
 	"\x04pool\x18\x01 \x01(\tR\x04pool\x12/\n" +

@@ -161,6 +161,7 @@ func ApplyPolicyFromStorage(source *v1.ApplyPolicy) admission.ApplyPolicy {
 		admissionApplyPolicy.Drain = (*source).Drain
 		admissionApplyPolicy.AppliedBy = (*source).AppliedBy
 		admissionApplyPolicy.Force = (*source).Force
+		admissionApplyPolicy.Relabel = (*source).Relabel
 	}
 	return admissionApplyPolicy
 }
@@ -171,6 +172,7 @@ func ApplyPolicyToStorage(source admission.ApplyPolicy) *v1.ApplyPolicy {
 	storagev1ApplyPolicy.Drain = source.Drain
 	storagev1ApplyPolicy.AppliedBy = source.AppliedBy
 	storagev1ApplyPolicy.Force = source.Force
+	storagev1ApplyPolicy.Relabel = source.Relabel
 	return &storagev1ApplyPolicy
 }
 func AttemptFromStorage(source *v1.Attempt) admission.Attempt {
