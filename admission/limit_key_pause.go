@@ -107,3 +107,9 @@ func (s *State) resumeKey(t *tenant, bucket, value string) (found bool, err *Err
 	}
 	return true, nil
 }
+
+// HasAllTenants reports whether the pool has a KEY bucket of this name whose values all tenants share.
+func (s *State) HasAllTenants(pool, bucket string) bool {
+	p := s.pools.byName(pool)
+	return p != nil && p.buckets.HasAllTenants(bucket)
+}

@@ -122,6 +122,18 @@ func (s *State) revoke(op *Revoke) *RevokeResult {
 	return res
 }
 
+// FenceOwner returns the tenant of the pool's live permit that a Revoke of this fence would end, or "".
+func (s *State) FenceOwner(pool string, fence int64) (tenant string) {
+	fence = s.permits.wholeFence(fence)
+	collection.Scan(s.permits.live, func(i permitItem) bool {
+		if t := i.row.flow.tenant; i.row.fence == fence && t.pool.name == pool {
+			tenant = t.id
+		}
+		return i.row.fence != fence
+	})
+	return tenant
+}
+
 // wholeFence returns the fence of the batch permit that has a part with this fence, or else the fence itself.
 func (pt *permitTable) wholeFence(fence int64) (whole int64) {
 	whole = fence

@@ -27,7 +27,7 @@ type DeleteOptions struct {
 
 // DeleteTenant deletes all that a pool, or AllPools, holds of a tenant, and returns what each pool held. It asks the
 // tenant's running work to stop, and the cluster finishes the deletion once that has ended. DeleteTenant retries transient
-// failures, and needs the admin role and a connection to nodes, not to a sidecar.
+// failures, and needs the operator role and a connection to nodes, not to a sidecar.
 func (c *Client) DeleteTenant(ctx context.Context, pool, tenant string, options DeleteOptions) ([]*admitv1.TenantData, error) {
 	call := func(dryRun bool) (resp *admitv1.DeleteTenantResponse, err error) {
 		req := &admitv1.DeleteTenantRequest{Pool: pool, Tenant: tenant, DeleteUsage: options.DeleteUsage, DryRun: dryRun}

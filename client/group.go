@@ -28,7 +28,7 @@ func (c *Client) Group(ctx context.Context, pool, tenant, group string) (*admitv
 }
 
 // PauseGroup holds a group's current and future jobs until ResumeGroup. Running jobs continue. It retries transient
-// failures, and needs the admin role and a connection to nodes, not to a sidecar.
+// failures, and needs the operator role and a connection to nodes, not to a sidecar.
 func (c *Client) PauseGroup(ctx context.Context, pool, tenant, group string) error {
 	target := &admitv1.PauseRequest_Group{Group: &admitv1.GroupTarget{Tenant: tenant, Group: group}}
 	return c.switchGroup(ctx, func(ctx context.Context) error {

@@ -29,7 +29,7 @@ func (c *Client) ListDead(ctx context.Context, req *admitv1.ListDeadRequest) ite
 	})
 }
 
-// CancelJobs cancels the queued, running and dead jobs that match, and returns how many. It needs the admin role.
+// CancelJobs cancels the queued, running and dead jobs that match, and returns how many. It needs the producer or operator role.
 //
 // It makes a call for every 250 jobs, and retries transient failures. The count omits the jobs of a call whose response
 // was lost. After an error, call it again to cancel the rest.

@@ -36,6 +36,10 @@ func TestDocsCampaignShowsItsFiles(t *testing.T) {
 func TestDocsCampaign(t *testing.T) {
 	mark.Slow(t, "runs the guide's worker")
 	t.Parallel()
+	withAndWithoutRoles(t, "email", followCampaign)
+}
+
+func followCampaign(t *testing.T, secure func(*task)) {
 	smaller := strings.NewReplacer("1000000", "10000", "--dedupe", "--dedupe 2> progress.log")
 	page := smaller.Replace(readPage(t, campaignPage))
 	path := []string{
@@ -44,6 +48,7 @@ func TestDocsCampaign(t *testing.T) {
 	n := &newcomer{dir: harness.Folder(t)}
 	n.shell = openTerminal(t, n.dir, "PATH="+strings.Join(path, ":"), "XDG_CACHE_HOME="+n.dir, "no_proxy=*")
 	task := newTask(t, n)
+	secure(task)
 	task.servers[" provider.py"] = task.local.Replace("127.0.0.1:8000")
 	task.save(t, "provider.py", task.local.Replace(readPage(t, campaignExample+"/provider.py")))
 	for _, b := range blocks(withTab(t, page, "Python")) {

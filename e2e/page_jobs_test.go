@@ -68,10 +68,11 @@ func TestPageAccess(t *testing.T) {
 	open := startForJobs(t, t.TempDir())
 	secured := startSecured(t, harness.Folder(t), pageJobsPolicy, map[string][]string{
 		"admin": {"--role", "admin"}, "reader": {"--role", "reader"}, "otp": {"--role", "dispatcher", "--category", "otp"},
+		"operator": {"--role", "operator"}, "support": {"--role", "operator", "--tenant", "acme"},
 	})
 	runBrowser(t, python, "page_access.py", []string{
 		chromium, "http://" + open.HTTPAddr() + "/", "https://" + secured.HTTPAddr() + "/", secured.tokens["admin"], secured.tokens["reader"], secured.tokens["otp"],
-		open.AdminToken(),
+		open.AdminToken(), secured.tokens["operator"], secured.tokens["support"],
 	}, map[string]func(){
 		"read-only": func() {
 			harness.With("--http-read-only", "--http-addr", open.HTTPAddr())(open)

@@ -16,12 +16,17 @@ import (
 func TestDocsWebhooks(t *testing.T) {
 	mark.Slow(t, "runs the guide's workers")
 	t.Parallel()
+	withAndWithoutRoles(t, "webhooks", followWebhooks)
+}
+
+func followWebhooks(t *testing.T, secure func(*task)) {
 	path := []string{
 		filepath.Dir(harness.PythonSDK(t)), filepath.Dir(harness.Binary(t, "admitctl")), filepath.Dir(harness.Binary(t, "admitd")), os.Getenv("PATH"),
 	}
 	n := &newcomer{dir: harness.Folder(t)}
 	n.shell = openTerminal(t, n.dir, "PATH="+strings.Join(path, ":"))
 	task := newTask(t, n)
+	secure(task)
 	for _, b := range blocks(readPage(t, examplePage("webhooks"))) {
 		if b.section != "Install" {
 			task.follow(t, b)

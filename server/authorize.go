@@ -32,7 +32,7 @@ func newAuthorizer(r reads, audit *auditLog) *authorizer {
 // allow checks the method and, unless it is nil, the request. It may edit the request to fit the caller's scope,
 // for example by setting an empty tenant filter.
 func (a *authorizer) allow(ctx context.Context, id Identity, method string, req any) error {
-	err := authz.CheckMethod(id.Permissions, id.Node, method)
+	err := authz.CheckCall(id.Permissions, id.Node, method, req)
 	if err == nil && req != nil && codec.ExcessOf(req) == nil { // an overlong request is empty, and is rejected next
 		err = a.scopes.Check(ctx, id.Permissions, req)
 	}
@@ -61,7 +61,7 @@ func (a *authorizer) unary(gate checkpoint) grpc.UnaryServerInterceptor {
 		if data, forwarded := resp.(encoded); forwarded && (rule.Audited || id.Permissions.Scoped() || asksForSecret(req) || mayHaveUnknownCategory(req, data)) {
 			resp, err = decodeResponse(info.FullMethod, data)
 		}
-		if rule.Audited || (rule.AuditedForAdmins && authenticated && id.Permissions.IsAdmin()) {
+		if rule.Audited || (rule.AuditedForOperators && authenticated && id.Permissions.Operates()) {
 			a.audit.logChange(ctx, info.FullMethod, req, resp, err)
 		}
 		if err != nil {

@@ -12,7 +12,7 @@ from page_api import Api
 from page_browser import launch, new_page
 from playwright.sync_api import Page, expect, sync_playwright
 
-chromium, open_url, secured_url, admin, reader, otp, open_token = sys.argv[1:]
+chromium, open_url, secured_url, admin, reader, otp, open_token, operator, support = sys.argv[1:]
 
 # Each view, a text that shows that it has loaded, and an administrator's buttons.
 VIEWS = {
@@ -57,7 +57,8 @@ def roles(page: Page) -> None:
     fill(api)
     page.goto(secured_url)
     otp_buttons = ["Cancel job otp-1", "Run now job otp-2", "Cancel job otp-2"]
-    for token, only in ((reader, []), (otp, otp_buttons), (admin, None)):
+    operator_buttons = [b for _, buttons in VIEWS.values() for b in buttons if not b.startswith("Change ")]
+    for token, only in ((reader, []), (otp, otp_buttons), (operator, operator_buttons), (admin, None)):
         page.get_by_label("Bearer token").fill(token)
         page.keyboard.press("Enter")
         expect_buttons(page, secured_url, only)
@@ -75,6 +76,25 @@ def roles(page: Page) -> None:
     expect(page.get_by_role("button", name="Sign out")).to_be_visible()
     expect(page.get_by_label("Bearer token")).to_be_hidden()
     assert admin not in page.url, "the address bar shows the token"
+
+
+def a_tenants_operator(page: Page) -> None:
+    """It gets no button that reaches beyond its tenant."""
+    page.goto("about:blank")
+    page.goto(f"{secured_url}#token={support}")
+    expect(page.get_by_role("button", name="Sign out")).to_be_visible()
+    for view, text, buttons in (
+        ("permits", "running-1", ["Revoke the permit of running-1"]),
+        ("tenants?show=acme", "Settings come from", ["Pause tenant acme", "Delete tenant acme"]),
+    ):
+        page.goto(f"{secured_url}#jobs/{view}")
+        expect(page.locator("body")).to_contain_text(text)
+        got = page.locator(".action").evaluate_all("all => all.map((button) => button.ariaLabel)")
+        assert got == buttons, f"{view} has {got}"
+    page.goto(f"{secured_url}#jobs/dead")
+    page.get_by_role("button", name="Redrive job dead-1").click()
+    page.get_by_role("button", name="Confirm").click()
+    expect(page.locator("#notice")).to_have_text("Redrove 1 job.")
 
 
 def signing_in_to_an_open_node(page: Page) -> None:
@@ -123,6 +143,7 @@ with sync_playwright() as playwright:
     chrome = launch(playwright, chromium)
     expect.set_options(timeout=60000)
     roles(new_page(chrome, ignore_https_errors=True))  # the test's own CA
+    a_tenants_operator(new_page(chrome, ignore_https_errors=True))
     fill(Api(open_url, open_token))
     another_site_cannot_act(new_page(chrome), Api(open_url, open_token))
     signing_in_to_an_open_node(new_page(chrome))

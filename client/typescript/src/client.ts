@@ -120,7 +120,7 @@ export class Client {
     return waitForJob(this.keeper.cluster, pool, withTenantName<JobId>(id), options);
   }
 
-  /** Queues a dead letter again, and returns whether there was one. Needs the admin role. */
+  /** Queues a dead letter again, and returns whether there was one. Needs the operator role. */
   redrive(pool: string, id: WithTenantId<JobId>): Promise<boolean> {
     return redrive(this.keeper.cluster, pool, withTenantName<JobId>(id));
   }
@@ -138,7 +138,7 @@ export class Client {
     return listJobs(this.keeper.cluster, pool, options);
   }
 
-  /** Cancels the queued, running and dead jobs that match every filter, and returns how many. Needs a filter, and the admin role. */
+  /** Cancels the queued, running and dead jobs that match every filter, and returns how many. Needs a filter, and the producer or operator role. */
   cancelJobs(pool: string, options: CancelJobsOptions): Promise<number> {
     return cancelJobs(this.keeper.cluster, pool, options);
   }
@@ -148,12 +148,12 @@ export class Client {
     return getGroup(this.keeper.cluster, pool, withTenantName<GroupId>(id));
   }
 
-  /** Holds a group's current and future jobs. Running jobs continue. Needs the admin role. */
+  /** Holds a group's current and future jobs. Running jobs continue. Needs the operator role. */
   pauseGroup(pool: string, id: WithTenantId<GroupId>): Promise<void> {
     return switchGroup(this.keeper.cluster, 'Pause', pool, withTenantName<GroupId>(id));
   }
 
-  /** Undoes `pauseGroup`. Needs the admin role. */
+  /** Undoes `pauseGroup`. Needs the operator role. */
   resumeGroup(pool: string, id: WithTenantId<GroupId>): Promise<void> {
     return switchGroup(this.keeper.cluster, 'Resume', pool, withTenantName<GroupId>(id));
   }
@@ -178,7 +178,7 @@ export class Client {
 
   /**
    * Deletes all that a pool holds of a tenant, and returns what it held. The pool '*' means every pool. Running work is asked to stop, and
-   * the cluster then finishes the deletion. Needs the admin role.
+   * the cluster then finishes the deletion. Needs the operator role.
    */
   deleteTenant(pool: string, tenant: TenantId, options: DeleteTenantOptions = {}): Promise<TenantData[]> {
     return deleteTenant(this.keeper.cluster, pool, tenant, options);

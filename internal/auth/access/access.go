@@ -15,13 +15,20 @@ const (
 	Worker     Role = "worker"
 	Dispatcher Role = "dispatcher"
 	Billing    Role = "billing"
+	Producer   Role = "producer"
+	Operator   Role = "operator"
 	Reader     Role = "reader"
 	Metrics    Role = "metrics"
 	Admin      Role = "admin"
 )
 
 // Roles returns all roles.
-func Roles() []Role { return []Role{Worker, Dispatcher, Billing, Reader, Metrics, Admin} }
+func Roles() []Role {
+	return []Role{Worker, Dispatcher, Billing, Producer, Reader, Operator, Metrics, Admin}
+}
+
+// RoleNames lists the roles for a message.
+const RoleNames = "worker, dispatcher, billing, producer, reader, operator, metrics or admin"
 
 // Scope is a list of allowed names. An empty one allows every name.
 type Scope []string
@@ -42,7 +49,7 @@ type Permissions struct {
 func (p *Permissions) Validate() error {
 	switch {
 	case !slices.Contains(Roles(), p.Role):
-		return fmt.Errorf("unknown role %q: use worker, dispatcher, billing, reader, metrics or admin", p.Role)
+		return fmt.Errorf("unknown role %q: use %s", p.Role, RoleNames)
 	case p.Role == Worker && len(p.Tenants) == 0:
 		return errors.New("role worker needs a tenant: name one, or use role dispatcher to serve all tenants")
 	case p.Role == Dispatcher && len(p.Tenants) > 0:
@@ -51,8 +58,8 @@ func (p *Permissions) Validate() error {
 		return errors.New("role billing needs a pool: name those of its customers and of its jobs")
 	case p.Role == Billing && len(p.Tenants)+len(p.Categories) > 0:
 		return errors.New("role billing can be limited by pool only: remove the tenant and category")
-	case p.Role == Reader && len(p.Categories) > 0:
-		return errors.New("role reader can be limited by pool and tenant only: remove the category")
+	case (p.Role == Reader || p.Role == Operator) && len(p.Categories) > 0:
+		return fmt.Errorf("role %s can be limited by pool and tenant only: remove the category", p.Role)
 	case (p.Role == Metrics || p.Role == Admin) && p.Scoped():
 		return fmt.Errorf("role %s has no scope: remove the pool, tenant and category", p.Role)
 	case p.PoolFeedback && p.Role != Worker:
@@ -65,6 +72,9 @@ func (p *Permissions) Validate() error {
 // nodes.
 func (p *Permissions) IsAdmin() bool { return p == nil || p.Role == Admin }
 
+// Operates reports whether the credential is an administrator or an operator.
+func (p *Permissions) Operates() bool { return p.IsAdmin() || p.Role == Operator }
+
 // Scoped reports whether any pool, tenant or category is out of scope.
 func (p *Permissions) Scoped() bool {
 	return p != nil && len(p.Pools)+len(p.Tenants)+len(p.Categories) > 0
@@ -72,7 +82,7 @@ func (p *Permissions) Scoped() bool {
 
 // MayScrape reports whether the caller may read /metrics, which covers all pools.
 func (p *Permissions) MayScrape() bool {
-	return p.IsAdmin() || p.Role == Metrics || (p.Role == Reader && !p.Scoped())
+	return p.IsAdmin() || p.Role == Metrics || ((p.Role == Reader || p.Role == Operator) && !p.Scoped())
 }
 
 // Equal reports whether p and o have the same role, scopes (in the same order) and PoolFeedback. All administrators

@@ -52,7 +52,7 @@ func (e *Entry) Validate() error {
 // may be a misplaced bearer token.
 func checkRole(role access.Role) error {
 	if !slices.Contains(access.Roles(), role) {
-		return fmt.Errorf("unknown role %s: use worker, dispatcher, billing, reader, metrics or admin", quoteUnlessSecret(string(role)))
+		return fmt.Errorf("unknown role %s: use %s", quoteUnlessSecret(string(role)), access.RoleNames)
 	}
 	return nil
 }

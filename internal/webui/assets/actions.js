@@ -1,6 +1,6 @@
 // Buttons that change the cluster. Each asks for confirmation, and then calls the API.
 
-import { may, read, write, needsAdminToken } from "./api.js";
+import { may, read, write, needsAdminToken, tenantScope } from "./api.js";
 import { h } from "./dom.js";
 import { count, number, plural } from "./words.js";
 
@@ -131,7 +131,7 @@ export function revokeButton(pool, { fence, tenant, key, entry, worker_id }) {
 }
 
 export function revokeWorkerButton(pool, worker_id) {
-  return Boolean(worker_id) && button(revoking, "Revoke worker", worker_id, () => ({
+  return Boolean(worker_id) && !tenantScope() && button(revoking, "Revoke worker", worker_id, () => ({
     question: [["Every permit that ", name(worker_id), " holds in pool ", name(pool), " expires now."], afterRevoking],
     async run() {
       const { revoked, more } = await write(revoking, { pool, worker_id });

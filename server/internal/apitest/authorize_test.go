@@ -46,22 +46,29 @@ func TestEveryRPCAgainstEveryRole(t *testing.T) {
 		members    = " ListMembers ServerReflectionInfo"
 		administer = " Redrive PurgeDead CancelEntries RunEntriesNow DebugPool ApplyPolicy MovePool PutTenants UpdateTenant SetBillingPeriod DeleteTenant ResetBucket CreditBucket CorrectUsage RevokePermits Pause Resume Join Promote Remove Transfer Upgrade Backup"
 		envoy      = " ShouldRateLimit GetRules LeaseRuleShare CheckRuleShares"
+		change     = " Unschedule RunNow CancelEntries RunEntriesNow"
+		operate    = change + " Redrive PurgeDead DeleteTenant Pause Resume"
 		everything = work + tenantRead + poolRead + policyRead + members + administer + envoy + " Session"
 	)
 	g := startGuarded(t)
 	paths := g.paths()
 	for caller, may := range map[string]struct{ anyTenant, ownTenant string }{
-		"worker":        {members + " Session", work + tenantRead},
-		"dispatcher":    {work + tenantRead + poolRead + members + envoy + " Session", ""},
-		"reader":        {tenantRead + poolRead + policyRead + members, ""},
-		"tenant-reader": {members, tenantRead},
-		"sms-only":      {members + " Session", ""},
-		"sms-reader":    {members + policyRead, ""},
-		"billing":       {work + tenantRead + poolRead + members + " Session UpdateTenant SetBillingPeriod", ""},
-		"sms-billing":   {members + " Session", ""},
-		"metrics":       {"ServerReflectionInfo", ""},
-		"admin":         {everything, ""},
-		"no-role":       {everything, ""},
+		"worker":          {members + " Session", work + tenantRead},
+		"dispatcher":      {work + tenantRead + poolRead + members + envoy + " Session", ""},
+		"reader":          {tenantRead + poolRead + policyRead + members, ""},
+		"tenant-reader":   {members, tenantRead},
+		"sms-only":        {members + " Session", ""},
+		"sms-reader":      {members + policyRead, ""},
+		"billing":         {work + tenantRead + poolRead + members + " Session UpdateTenant SetBillingPeriod", ""},
+		"sms-billing":     {members + " Session", ""},
+		"producer":        {tenantRead + members + change + " Schedule", ""},
+		"tenant-producer": {members, tenantRead + change + " Schedule"},
+		"operator":        {tenantRead + poolRead + policyRead + members + operate + " RevokePermits", ""},
+		"tenant-operator": {members + " RevokePermits", tenantRead + operate}, // the request names no permit
+		"sms-operator":    {members + policyRead, ""},
+		"metrics":         {"ServerReflectionInfo", ""},
+		"admin":           {everything, ""},
+		"no-role":         {everything, ""},
 	} {
 		for _, m := range g.methods() {
 			for _, tenant := range []string{"acme", "rival"} {
@@ -111,9 +118,10 @@ func TestNoResponseShowsAnotherTenant(t *testing.T) {
 			if explain, ok := req.(*admitv1.ExplainRequest); ok {
 				explain.Key = ""
 			}
-			_, text := call("worker", m, req)
-			if strings.Contains(text, "rival") || strings.Contains(text, `"77777"`) {
-				t.Errorf("%s over %s shows another tenant: %s", m.Name(), path, text)
+			for _, caller := range []string{"worker", "tenant-producer", "tenant-operator"} {
+				if _, text := call(caller, m, req); strings.Contains(text, "rival") || strings.Contains(text, `"77777"`) {
+					t.Errorf("%s over %s shows another tenant to %s: %s", m.Name(), path, caller, text)
+				}
 			}
 			if _, text := call("dispatcher", m, req); strings.Contains(text, "rival") || strings.Contains(text, `"77777"`) {
 				shown++

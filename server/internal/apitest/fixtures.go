@@ -17,19 +17,25 @@ var GoodToken = admission.Token{Index: 7, Nonce: 9}.String()
 func Roles() map[string]*access.Permissions {
 	acme := access.Scope{"acme"}
 	return map[string]*access.Permissions{
-		"worker":        {Role: access.Worker, Tenants: acme},
-		"trusted":       {Role: access.Worker, Tenants: acme, PoolFeedback: true},
-		"marketer":      {Role: access.Worker, Tenants: acme, Categories: access.Scope{"ads"}},
-		"dispatcher":    {Role: access.Dispatcher},
-		"reader":        {Role: access.Reader},
-		"tenant-reader": {Role: access.Reader, Tenants: acme},
-		"sms-reader":    {Role: access.Reader, Pools: access.Scope{"sms"}},
-		"sms-only":      {Role: access.Dispatcher, Pools: access.Scope{"sms"}},
-		"billing":       {Role: access.Billing, Pools: access.Scope{"email"}},
-		"sms-billing":   {Role: access.Billing, Pools: access.Scope{"sms"}},
-		"metrics":       {Role: access.Metrics},
-		"admin":         {Role: access.Admin},
-		"no-role":       nil,
+		"worker":          {Role: access.Worker, Tenants: acme},
+		"trusted":         {Role: access.Worker, Tenants: acme, PoolFeedback: true},
+		"marketer":        {Role: access.Worker, Tenants: acme, Categories: access.Scope{"ads"}},
+		"dispatcher":      {Role: access.Dispatcher},
+		"reader":          {Role: access.Reader},
+		"tenant-reader":   {Role: access.Reader, Tenants: acme},
+		"sms-reader":      {Role: access.Reader, Pools: access.Scope{"sms"}},
+		"sms-only":        {Role: access.Dispatcher, Pools: access.Scope{"sms"}},
+		"billing":         {Role: access.Billing, Pools: access.Scope{"email"}},
+		"sms-billing":     {Role: access.Billing, Pools: access.Scope{"sms"}},
+		"producer":        {Role: access.Producer},
+		"tenant-producer": {Role: access.Producer, Tenants: acme},
+		"ads-producer":    {Role: access.Producer, Categories: access.Scope{"ads"}},
+		"operator":        {Role: access.Operator},
+		"tenant-operator": {Role: access.Operator, Tenants: acme},
+		"sms-operator":    {Role: access.Operator, Pools: access.Scope{"sms"}},
+		"metrics":         {Role: access.Metrics},
+		"admin":           {Role: access.Admin},
+		"no-role":         nil,
 	}
 }
 

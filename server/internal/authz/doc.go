@@ -4,5 +4,6 @@
 //
 // rules.go says which roles may call each RPC; an RPC without a rule is denied. scope.go
 // checks a request's pools, tenants and categories, and ownership.go checks those of the
-// permits and jobs that it refers to. redact.go removes other tenants from a response.
+// permits and jobs that it refers to. operate.go does both for an operator's requests.
+// redact.go removes other tenants from a response.
 package authz

@@ -26,6 +26,10 @@ func Redact(p *access.Permissions, resp any) {
 		if r.Policy != nil {
 			r.Policy.Pools = slices.DeleteFunc(r.Policy.Pools, func(pool *admitv1.Pool) bool { return !p.Pools.Allows(pool.GetName()) })
 		}
+	case *admitv1.ApplyPolicyResponse: // another pool may be draining already
+		r.Draining = slices.DeleteFunc(r.Draining, func(d *admitv1.Draining) bool { return !p.Pools.Allows(d.GetPool()) })
+		r.Erased = slices.DeleteFunc(r.Erased, func(e *admitv1.ErasedUsage) bool { return !p.Pools.Allows(e.GetPool()) })
+		r.Deleted = slices.DeleteFunc(r.Deleted, func(d *admitv1.DeletedData) bool { return !p.Pools.Allows(d.GetPool()) })
 	case *admitv1.GetPoolResponse:
 		if p.Role != access.Dispatcher || len(p.Tenants) > 0 {
 			r.Secret = nil // it would let the caller use any tenant's stored responses through a proxy

@@ -23,21 +23,29 @@ type Rule struct {
 	// Audited means that the RPC's calls are written to the audit log, whoever makes them. Dry runs of ApplyPolicy
 	// and DeleteTenant are not.
 	Audited bool
-	// AuditedForAdmins means that the calls of authenticated administrators are logged.
-	AuditedForAdmins bool
+	// AuditedForOperators means that the calls of authenticated administrators and operators are logged.
+	AuditedForOperators bool
 }
 
 var (
-	work       = Rule{roles: []access.Role{access.Worker, access.Dispatcher, access.Billing}}
-	unschedule = Rule{roles: work.roles, AuditedForAdmins: true}
-	proxy      = Rule{roles: []access.Role{access.Dispatcher}}
-	read       = Rule{roles: []access.Role{access.Worker, access.Dispatcher, access.Billing, access.Reader}}
-	readPool   = Rule{roles: []access.Role{access.Dispatcher, access.Billing, access.Reader}, allTenants: true}
-	readPolicy = Rule{roles: []access.Role{access.Reader}, allTenants: true}
-	setQuota   = Rule{roles: []access.Role{access.Billing}, Audited: true}
-	administer = Rule{Audited: true}
-	anyRole    = Rule{roles: access.Roles()}
-	node       = Rule{nodesOnly: true}
+	workers  = []access.Role{access.Worker, access.Dispatcher, access.Billing}
+	watchers = []access.Role{access.Reader, access.Operator}
+	owners   = []access.Role{access.Producer, access.Operator}
+
+	work           = Rule{roles: workers}
+	schedule       = Rule{roles: append(slices.Clone(workers), access.Producer)}
+	unschedule     = Rule{roles: slices.Concat(workers, owners), AuditedForOperators: true}
+	deleteConsumer = Rule{roles: workers, AuditedForOperators: true}
+	proxy          = Rule{roles: []access.Role{access.Dispatcher}}
+	read           = Rule{roles: slices.Concat(schedule.roles, watchers)}
+	readPool       = Rule{roles: append([]access.Role{access.Dispatcher, access.Billing}, watchers...), allTenants: true}
+	readPolicy     = Rule{roles: watchers, allTenants: true}
+	setQuota       = Rule{roles: []access.Role{access.Billing}, Audited: true}
+	changeJobs     = Rule{roles: owners, Audited: true}
+	operate        = Rule{roles: []access.Role{access.Operator}, Audited: true}
+	administer     = Rule{Audited: true}
+	anyRole        = Rule{roles: access.Roles()}
+	node           = Rule{nodesOnly: true}
 )
 
 // rules maps each method to its Rule. Health checks are absent, because they are not
@@ -50,7 +58,7 @@ var rules = map[string]Rule{
 	admitv1.AdmissionService_BatchRelease_FullMethodName: work,
 	admitv1.AdmissionService_NextDue_FullMethodName:      work,
 	admitv1.AdmissionService_ReportDemand_FullMethodName: work,
-	admitv1.DueWorkService_Schedule_FullMethodName:       work,
+	admitv1.DueWorkService_Schedule_FullMethodName:       schedule,
 	admitv1.DueWorkService_Unschedule_FullMethodName:     unschedule,
 	admitv1.DueWorkService_RunNow_FullMethodName:         unschedule,
 	admitv1.SessionService_Session_FullMethodName:        work,
@@ -58,7 +66,7 @@ var rules = map[string]Rule{
 
 	admitv1.EventService_Publish_FullMethodName:        work,
 	admitv1.EventService_CommitOffset_FullMethodName:   work,
-	admitv1.EventService_DeleteConsumer_FullMethodName: unschedule,
+	admitv1.EventService_DeleteConsumer_FullMethodName: deleteConsumer,
 	admitv1.EventService_WatchEvents_FullMethodName:    read,
 	admitv1.EventService_ListEvents_FullMethodName:     read,
 	admitv1.EventService_ListConsumers_FullMethodName:  read,
@@ -97,27 +105,28 @@ var rules = map[string]Rule{
 	admitv1.PolicyService_UpdateTenant_FullMethodName:     setQuota,
 	admitv1.PolicyService_SetBillingPeriod_FullMethodName: setQuota,
 
-	admitv1.DueWorkService_Redrive_FullMethodName:       administer,
-	admitv1.DueWorkService_CancelEntries_FullMethodName: administer,
-	admitv1.DueWorkService_RunEntriesNow_FullMethodName: administer,
-	admitv1.DueWorkService_PurgeDead_FullMethodName:     administer,
-	admitv1.StatusService_DebugPool_FullMethodName:      administer,
-	admitv1.PolicyService_ApplyPolicy_FullMethodName:    administer,
-	admitv1.PolicyService_MovePool_FullMethodName:       administer,
-	admitv1.PolicyService_PutTenants_FullMethodName:     administer,
-	admitv1.PolicyService_DeleteTenant_FullMethodName:   administer,
-	admitv1.PolicyService_ResetBucket_FullMethodName:    administer,
-	admitv1.PolicyService_CreditBucket_FullMethodName:   administer,
-	admitv1.UsageService_CorrectUsage_FullMethodName:    administer,
-	admitv1.PolicyService_RevokePermits_FullMethodName:  administer,
-	admitv1.PolicyService_Pause_FullMethodName:          administer,
-	admitv1.PolicyService_Resume_FullMethodName:         administer,
-	admitv1.ClusterService_Join_FullMethodName:          administer,
-	admitv1.ClusterService_Promote_FullMethodName:       administer,
-	admitv1.ClusterService_Remove_FullMethodName:        administer,
-	admitv1.ClusterService_Transfer_FullMethodName:      administer,
-	admitv1.ClusterService_Upgrade_FullMethodName:       administer,
-	admitv1.ClusterService_Backup_FullMethodName:        administer,
+	admitv1.DueWorkService_CancelEntries_FullMethodName: changeJobs,
+	admitv1.DueWorkService_RunEntriesNow_FullMethodName: changeJobs,
+	admitv1.DueWorkService_Redrive_FullMethodName:       operate,
+	admitv1.DueWorkService_PurgeDead_FullMethodName:     operate,
+	admitv1.PolicyService_DeleteTenant_FullMethodName:   operate,
+	admitv1.PolicyService_RevokePermits_FullMethodName:  operate,
+	admitv1.PolicyService_Pause_FullMethodName:          operate,
+	admitv1.PolicyService_Resume_FullMethodName:         operate,
+
+	admitv1.StatusService_DebugPool_FullMethodName:    administer,
+	admitv1.PolicyService_ApplyPolicy_FullMethodName:  administer,
+	admitv1.PolicyService_MovePool_FullMethodName:     administer,
+	admitv1.PolicyService_PutTenants_FullMethodName:   administer,
+	admitv1.PolicyService_ResetBucket_FullMethodName:  administer,
+	admitv1.PolicyService_CreditBucket_FullMethodName: administer,
+	admitv1.UsageService_CorrectUsage_FullMethodName:  administer,
+	admitv1.ClusterService_Join_FullMethodName:        administer,
+	admitv1.ClusterService_Promote_FullMethodName:     administer,
+	admitv1.ClusterService_Remove_FullMethodName:      administer,
+	admitv1.ClusterService_Transfer_FullMethodName:    administer,
+	admitv1.ClusterService_Upgrade_FullMethodName:     administer,
+	admitv1.ClusterService_Backup_FullMethodName:      administer,
 
 	grpc_reflection_v1.ServerReflection_ServerReflectionInfo_FullMethodName:      anyRole,
 	grpc_reflection_v1alpha.ServerReflection_ServerReflectionInfo_FullMethodName: anyRole,
@@ -167,6 +176,14 @@ func CheckMethod(p *access.Permissions, isNode bool, method string) error {
 		return &DeniedError{Message: method + " covers all tenants; use a credential without a tenant scope"}
 	}
 	return nil
+}
+
+// CheckCall is CheckMethod for a request, which may be nil. Whoever may read the policy may try another in a dry run.
+func CheckCall(p *access.Permissions, isNode bool, method string, req any) error {
+	if r, ok := req.(*admitv1.ApplyPolicyRequest); ok && r.GetDryRun() {
+		method = admitv1.PolicyService_GetPolicy_FullMethodName
+	}
+	return CheckMethod(p, isNode, method)
 }
 
 func (r Rule) allowed() (names string) {

@@ -115,10 +115,7 @@ func (c *check) request(req any) {
 	case *admitv1.ListEntriesRequest:
 		c.filter(r.GetPool(), &r.Tenant)
 	case *admitv1.ListDeadRequest:
-		if r.Filter == nil {
-			r.Filter = &admitv1.DeadFilter{}
-		}
-		c.filter(r.GetPool(), &r.Filter.Tenant)
+		c.deadFilter(r.GetPool(), &r.Filter)
 	case *admitv1.ListFinishedRequest:
 		c.filter(r.GetPool(), &r.Tenant)
 	case *admitv1.GetUsageRequest:
@@ -152,13 +149,15 @@ func (c *check) request(req any) {
 			c.within("pool", c.Pools, r.GetPool())
 		}
 
+	case *admitv1.ApplyPolicyRequest: // CheckCall has allowed only a dry run
+		c.dryRun(r)
 	case *admitv1.GetPolicyRequest, *admitv1.ListRevisionsRequest: // Redact drops the other pools
 	case *admitv1.SessionRequest: // the session checks each call, so that one denial does not end it
 	case *admitv1.ListMembersRequest, *grpc_reflection_v1.ServerReflectionRequest:
 	//lint:ignore SA1019 the server still serves this version
 	case *grpc_reflection_v1alpha.ServerReflectionRequest:
 	default:
-		c.deny("", "this request cannot be limited to a scope; use a credential without one")
+		c.operation(req)
 	}
 }
 

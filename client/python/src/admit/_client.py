@@ -85,7 +85,7 @@ class Client(BaseClient):
         return run_blocking(_job.wait(self._connection.blocking.rpc, pool, tenant, key, timeout))
 
     def redrive(self, pool: str, tenant: str, key: str) -> bool:
-        """Queue a dead letter again, and return whether there was one. Needs the admin role."""
+        """Queue a dead letter again, and return whether there was one. Needs the operator role."""
         return run_blocking(_job.redrive(self._connection.blocking.rpc, pool, tenant, key))
 
     def run_now(self, pool: str, tenant: str, key: str) -> Literal["QUEUED", "RUNNING"]:
@@ -106,7 +106,7 @@ class Client(BaseClient):
     def cancel_jobs(self, pool: str, *, dry_run: bool = False, **filters: Unpack[_job_sets.CancelFilter]) -> int:
         """Cancel the queued, running and dead jobs that match every filter, and return how many.
 
-        At least one filter is required. `dry_run` only counts. Needs the admin role.
+        At least one filter is required. `dry_run` only counts. Needs the producer or operator role.
         """
         return run_blocking(_job_sets.cancel(self._connection.blocking.rpc, pool, dry_run, filters))
 
@@ -115,11 +115,11 @@ class Client(BaseClient):
         return run_blocking(_job_sets.progress(self._connection.blocking.rpc, pool, tenant, group))
 
     def pause_group(self, pool: str, tenant: str, group: str) -> None:
-        """Hold a group's current and future jobs. Running jobs continue. Needs the admin role."""
+        """Hold a group's current and future jobs. Running jobs continue. Needs the operator role."""
         run_blocking(_job_sets.set_paused(self._connection.blocking.rpc, pool, tenant, group, True))
 
     def resume_group(self, pool: str, tenant: str, group: str) -> None:
-        """Undo `pause_group`. Needs the admin role."""
+        """Undo `pause_group`. Needs the operator role."""
         run_blocking(_job_sets.set_paused(self._connection.blocking.rpc, pool, tenant, group, False))
 
     def quota(self, pool: str, tenant: TenantId) -> _quota.Quota:
@@ -151,7 +151,7 @@ class Client(BaseClient):
 
         Running work is asked to stop, and the cluster then finishes the deletion. `wait` waits for that, so never set
         it in one of the tenant's own jobs or requests.
-        Usage stays in the ledger unless `delete_usage` is set. `dry_run` only counts. Needs the admin role.
+        Usage stays in the ledger unless `delete_usage` is set. `dry_run` only counts. Needs the operator role.
         """
         rpc = self._connection.blocking.rpc
         return run_blocking(_delete_tenant.delete(rpc, pool, tenant, delete_usage, dry_run, wait))

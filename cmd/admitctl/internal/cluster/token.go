@@ -44,7 +44,10 @@ Roles:
   dispatcher  the same for all tenants
   billing     the same in its pools, and set their tenants' plans, limits and
               billing periods
-  reader      read only
+  producer    schedule, cancel and look up jobs, but not claim or finish them
+  reader      read only, including policy diff
+  operator    read, and redrive, purge, cancel, run now, pause, resume, revoke
+              and delete; not change the policy or the cluster
   metrics     /metrics only
   admin       everything
 
@@ -60,7 +63,7 @@ which are otherwise refused.`,
 	}
 	flags := cmd.Flags()
 	flags.StringVar(&file, "file", "tokens", "`file` to append the credential to (the nodes' tokens_file)")
-	flags.StringVar((*string)(&p.Role), "role", "", "`role`: worker, dispatcher, billing, reader, metrics or admin")
+	flags.StringVar((*string)(&p.Role), "role", "", "`role`: "+access.RoleNames)
 	flags.StringArrayVar((*[]string)(&p.Pools), "pool", nil, "limit the credential to this `pool`; repeatable")
 	flags.StringArrayVar((*[]string)(&p.Tenants), "tenant", nil, "limit the credential to this `tenant`; repeatable")
 	flags.StringArrayVar((*[]string)(&p.Categories), "category", nil, "limit the credential to this `category`; repeatable")
@@ -153,7 +156,7 @@ func inheritedRole(file, text, name string) (*access.Permissions, error) {
 }
 
 func missingRole(name string) error {
-	return &cli.UsageError{Problem: name + " needs --role: worker, dispatcher, billing, reader, metrics or admin"}
+	return &cli.UsageError{Problem: name + " needs --role: " + access.RoleNames}
 }
 
 // parseExpiry parses --expires: a lifetime such as 90d or 12h, or an RFC 3339 time. The result must
