@@ -98,8 +98,8 @@ func (b block) file() (name, text string) {
 func TestDistInstallAndTestingGuides(t *testing.T) {
 	t.Parallel()
 	for section, commands := range map[string][]string{
-		"Python":  {"pip install pytest", "deactivate", "! command -v admitd", "venv/bin/pytest test_mail.py | grep '2 passed'"},
-		"Node.js": {"PATH=${PATH#*:}", "! command -v admitd", "node --test-reporter=tap mail_test.mjs | grep '# pass 2'"},
+		"Python":  {"pip install pytest", "deactivate", "! command -v admitd", "venv/bin/pytest test_mail.py | grep '4 passed'"},
+		"Node.js": {"PATH=${PATH#*:}", "! command -v admitd", "node --test-reporter=tap mail_test.mjs | grep '# pass 4'"},
 	} {
 		t.Run(section, func(t *testing.T) {
 			t.Parallel()

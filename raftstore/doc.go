@@ -8,7 +8,7 @@
 // Whatever crashes, a decision returned in an [Answer] is never lost and never made
 // twice. Every error except [ErrOutcomeUnknown] means that nothing was done. Cluster time
 // never goes back and never runs ahead of real time, with one exception: after all nodes
-// were down, the length of the outage is taken from the wall clocks.
+// were down, the length of the outage is taken from the wall clocks. A test can also move it with [Store.Advance].
 //
 // # The path of a call
 //

@@ -29,6 +29,10 @@ func (s *Store) lead(leading <-chan bool) {
 			if leads && !s.stall.active() {
 				end = s.begin()
 			}
+		case req := <-s.advances:
+			var err error
+			end, err = s.advance(req.by, end)
+			req.done <- err
 		case leads = <-leading:
 			if !leads {
 				s.noteLost()

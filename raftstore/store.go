@@ -54,6 +54,9 @@ type Store struct {
 	// set until that term's last proposal has finished.
 	term, ending atomic.Pointer[term]
 	heard        heard
+	// advanced is how many nanoseconds Advance has added to the wall time. advances passes its requests to lead.
+	advanced atomic.Int64
+	advances chan advanceRequest
 	// observer is set by ObserveCommits.
 	observer atomic.Pointer[func(*admission.State)]
 	// transfers needs no lock: only the goroutine that proposes uses it, which is Store.lead while a term opens,
@@ -138,7 +141,7 @@ func openStore(cfg Config, log *slog.Logger, reg prometheus.Registerer, clk cloc
 	s := &Store{
 		cfg: cfg.withDefaults(), log: log, clk: clk, metrics: m, limits: limits, stall: newStall(),
 		grown: make(chan struct{}, 1), closing: make(chan struct{}), failed: make(chan struct{}), ended: make(chan struct{}),
-		changed: make(chan struct{}), changing: make(chan struct{}, 1),
+		changed: make(chan struct{}), changing: make(chan struct{}, 1), advances: make(chan advanceRequest),
 	}
 	s.fsm = &fsm{clk: clk, metrics: m, st: admission.New(), alone: cfg.Cluster == nil, fatal: s.fail, applied: s.applied, checked: s.compare, grown: s.noteGrowth,
 		upgraded: s.noteLevel, levelChanged: s.noteChange, restored: s.installed}
@@ -146,6 +149,10 @@ func openStore(cfg Config, log *slog.Logger, reg prometheus.Registerer, clk cloc
 	s.fsm.backlog.minGrowth = s.cfg.minGrowth
 	if s.lock, err = disk.LockDir(cfg.Dir); err != nil {
 		return nil, err
+	}
+	err = s.loadAdvanced()
+	if err != nil {
+		return nil, errors.Join(err, s.closeFiles())
 	}
 	if err := s.open(); err != nil {
 		return nil, errors.Join(err, s.closePort(), s.closeFiles())

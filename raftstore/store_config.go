@@ -34,6 +34,8 @@ type Config struct {
 	// MemoryLimit is the process's Go memory limit in bytes, or 0 for none. The engine's memory budget follows the
 	// smallest of the members' limits.
 	MemoryLimit int64
+	// TestMode allows Store.Advance. It has no effect with Cluster.
+	TestMode bool
 	// CheckNewCluster is called before this node founds a cluster, alone or with others, but not before it joins
 	// one. An error ends the store. clusterID is empty if it is not chosen yet. By default there is no check.
 	CheckNewCluster func(clusterID string) error

@@ -21,7 +21,12 @@ func (h *heard) note(now clock.Reading) { h.at.Store(&now) }
 // A node that has received none since startup must rely on wall clocks, which may be wrong. So it
 // uses the slowest clock of a quorum; a sole voter is its own quorum. Without a quorum, or above
 // maxColdGap, the gap is 0.
+//
+// A node whose time a test has advanced believes its wall time, however long the gap is.
 func (s *Store) gap(clocks voterClocks) time.Duration {
+	if s.advanced.Load() != 0 && s.lastWall() != 0 {
+		return max(0, s.wallAt(s.clk.Now()).Sub(s.lastWall()))
+	}
 	if at := s.heard.at.Load(); at != nil {
 		return s.clk.Now().Since(*at)
 	}

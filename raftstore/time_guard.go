@@ -50,7 +50,7 @@ func (g *wallGuard) skew(r clock.Reading) time.Duration {
 // two differ by more than maxSkew.
 func (s *Store) wallAt(r clock.Reading) admission.Wall {
 	if s.cluster == nil {
-		return wall(r)
+		return wall(r).Add(time.Duration(s.advanced.Load()))
 	}
 	g := s.cluster.guard
 	skew := g.skew(r)

@@ -48,6 +48,7 @@ func (s *Store) Do(ctx context.Context, reqs ...Request) ([]Answer, error) {
 	deadline, _ := ctx.Deadline()
 	for _, r := range reqs {
 		s.shorten(r, deadline)
+		s.advanceIssuedAt(r)
 	}
 	answers := make([]Answer, len(reqs))
 	if t.refuseAll(arrived, w, reqs, answers) {

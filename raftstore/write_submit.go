@@ -51,6 +51,7 @@ func (t *term) begin(ctx context.Context, subs []*Submission) []*call {
 	for _, sub := range subs {
 		sub.arrived = arrived
 		t.s.shorten(sub.Request, sub.Deadline)
+		t.s.advanceIssuedAt(sub.Request)
 	}
 	t.refuse(arrived, w, len(subs), func(i int) Request { return subs[i].Request }, func(i int, a Answer) { subs[i].own[0] = a })
 	calls := make([]*call, 0, len(subs))

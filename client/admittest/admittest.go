@@ -7,6 +7,9 @@ package admittest
 
 import (
 	"cmp"
+	"io"
+	"net/http"
+	"net/url"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -24,7 +27,7 @@ import (
 
 const startTimeout = time.Minute
 
-var listening = regexp.MustCompile(`gRPC on (127\.0\.0\.1:\d+)\D`)
+var listening = regexp.MustCompile(`gRPC on (127\.0\.0\.1:\d+), metrics on http://(127\.0\.0\.1:\d+)/`)
 
 // Node is a single node on a free loopback port, without TLS. It stops when the test ends.
 type Node struct {
@@ -33,10 +36,11 @@ type Node struct {
 	// Client is connected to the node.
 	Client *client.Client
 
-	t       testing.TB
-	dir     string
-	process *os.Process
-	exited  chan struct{}
+	t        testing.TB
+	dir      string
+	process  *os.Process
+	exited   chan struct{}
+	httpAddr string
 }
 
 // Start returns a node that is ready. policy is the text of a policy file; an invalid one fails the test.
@@ -83,10 +87,28 @@ func (n *Node) Restart() {
 		_ = cmd.Wait() // its output says why
 	}()
 	n.process, n.exited = cmd.Process, exited
-	n.Addr = n.awaitAddr()
+	n.Addr, n.httpAddr = n.awaitAddrs()
 }
 
-func (n *Node) awaitAddr() string {
+// Advance moves the node's time forward by d, and returns once the jobs that became due can be claimed. It ends no
+// running permit. The test's own clock does not move.
+func (n *Node) Advance(d time.Duration) {
+	n.t.Helper()
+	// The test may have replaced http.DefaultTransport with a mock.
+	direct := http.Client{Transport: &http.Transport{DisableKeepAlives: true}, Timeout: startTimeout}
+	resp, err := direct.Post("http://"+n.httpAddr+"/test/advance?duration="+url.QueryEscape(d.String()), "", nil)
+	if err != nil {
+		n.t.Fatalf("admittest: Advance: %v; if the node is stopped, call Restart first", err)
+	}
+	defer func() { _ = resp.Body.Close() }() // nothing was written to it
+	body, err := io.ReadAll(resp.Body)
+	n.check(err)
+	if resp.StatusCode != http.StatusOK {
+		n.t.Fatalf("admittest: Advance: %s: %s", resp.Status, body)
+	}
+}
+
+func (n *Node) awaitAddrs() (grpcAddr, httpAddr string) {
 	n.t.Helper()
 	giveUp := time.After(startTimeout)
 	for failed := false; ; {
@@ -103,7 +125,7 @@ func (n *Node) awaitAddr() string {
 			n.t.Fatalf("admittest: admitd did not start:\n%s", output)
 		}
 		if found := listening.FindSubmatch(output); found != nil {
-			return string(found[1])
+			return string(found[1]), string(found[2])
 		}
 	}
 }

@@ -2,13 +2,14 @@
 
 import asyncio
 import sys
+from datetime import timedelta
 
 import pytest
 from programs import TESTS, run, save_examples
 
 import admit
 from admit.asgi import AdmitMiddleware
-from admit.testing import make_claim, shed_error
+from admit.testing import Report, make_claim, reported, shed_error
 
 pytestmark = pytest.mark.slow("starts other test runs")
 
@@ -33,6 +34,62 @@ def test_node_keeps_its_state_over_an_outage(admit_node, monkeypatch):
     node.restart()
     with pytest.raises(admit.ShedError, match="POOL_RATE"):
         node.client.take("email", "acme", wait=0)
+
+
+def test_advance_reaches_a_waiting_request(admit_node):
+    node = admit_node(ONE_TOKEN)
+    node.client.take("email", "acme")
+
+    async def main():
+        async with admit.AsyncClient(node.address) as client:
+            waiting = asyncio.create_task(client.take("email", "acme", wait=7200))
+            await asyncio.sleep(0.2)  # it is granted whether or not it is queued by then
+            await asyncio.to_thread(node.advance, 3600)
+            await asyncio.wait_for(waiting, 60)
+
+    asyncio.run(main())
+
+
+def test_advance_errors_name_the_cause(admit_node):
+    node = admit_node(ONE_TOKEN)
+    with pytest.raises(ValueError, match="duration must be 0 or more"):
+        node.advance(-1)
+    with pytest.raises(admit.AdmitError, match="at most 100 years"):
+        node.advance(timedelta(days=40_000))
+    node.stop()
+    with pytest.raises(admit.AdmitError, match="call restart first"):
+        node.advance(1)
+
+
+def test_a_listed_job_has_its_keys(admit_node):
+    client = admit_node(ONE_TOKEN).client
+    client.schedule("email", "acme", "welcome", keys={"user": "ann"})
+    assert [job.keys for job in set(client.list_jobs("email"))] == [{"user": "ann"}]
+
+
+def test_reported_has_all_that_a_handler_sets():
+    claim, error = make_claim("job"), OSError()
+    assert reported(claim) == Report()
+    claim.set_done()
+    claim.fail(error)
+    claim.set_next_run(60)
+    claim.set_actual_cost(0)
+    claim.set_actual_costs({"input": 2})
+    claim.set_observed({"provider": 3})
+    claim.set_unbilled()
+    claim.set_overloaded()
+    claim.set_failure_code("smtp")
+    assert reported(claim) == Report(
+        done=True,
+        error=error,
+        next_run=timedelta(minutes=1),
+        actual_cost=0,
+        actual_costs={"input": 2},
+        observed={"provider": 3},
+        unbilled=True,
+        overloaded=True,
+        failure_code="smtp",
+    )
 
 
 def test_start_errors_name_the_cause(admit_node, monkeypatch):
@@ -60,7 +117,7 @@ def test_a_waiting_greenlet_does_not_block_the_others(admit_node):
 
 def test_guide(tmp_path):
     save_examples("docs/guides/testing.md", tmp_path)
-    assert "2 passed" in run(sys.executable, "-m", "pytest", "test_mail.py", cwd=tmp_path)
+    assert "4 passed" in run(sys.executable, "-m", "pytest", "test_mail.py", cwd=tmp_path)
 
 
 @pytest.mark.parametrize(

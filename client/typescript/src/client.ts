@@ -12,7 +12,7 @@ import { Refusals } from './gate/refusals';
 import { Stacked } from './gate/stacked';
 import type { Group, PublishResult, ScheduleResult, UsageRow } from './generated';
 import { type CancelResult, getJob, type Job, type JobId, redrive, runNow, unschedule, waitForJob } from './job';
-import { cancelJobs, type CancelJobsOptions, getGroup, type GroupId, listJobs, type ListJobsOptions, switchGroup } from './job-sets';
+import { cancelJobs, type CancelJobsOptions, getGroup, type GroupId, type ListedJob, listJobs, type ListJobsOptions, switchGroup } from './job-sets';
 import { deleteTenant, type DeleteTenantOptions, type TenantData } from './delete-tenant';
 import { Keeper } from './keeper';
 import { type Grant, leaseOf, type Permit, stopCause } from './lease';
@@ -134,7 +134,7 @@ export class Client {
   }
 
   /** Yields the queued and running jobs that match every filter, by due time, or those in `state`. */
-  listJobs(pool: string, options: ListJobsOptions = {}): AsyncGenerator<Job & JobId> {
+  listJobs(pool: string, options: ListJobsOptions = {}): AsyncGenerator<ListedJob> {
     return listJobs(this.keeper.cluster, pool, options);
   }
 

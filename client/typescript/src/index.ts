@@ -9,7 +9,7 @@ export type { Refusal } from './gate/explain';
 export { EXEMPT } from './gate/options';
 export type { BucketLimit, Group, Limit, PublishResult, Reason, ScheduleResult, Shedding, UsageRow } from './generated';
 export type { CancelResult, Job, JobId } from './job';
-export type { CancelJobsOptions, GroupId, JobFilter, ListJobsOptions } from './job-sets';
+export type { CancelJobsOptions, GroupId, JobFilter, ListedJob, ListJobsOptions } from './job-sets';
 export { failClaim } from './claim';
 export type { Grant, Permit } from './lease';
 export type { DeleteTenantOptions, TenantData } from './delete-tenant';

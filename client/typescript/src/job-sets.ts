@@ -47,7 +47,13 @@ function checkFilter<T extends JobFilter>(pool: string, options: T, rules: Recor
   return filter;
 }
 
-export async function* listJobs(cluster: Cluster, pool: string, options: ListJobsOptions): AsyncGenerator<Job & JobId> {
+/** A job from `listJobs`. */
+export interface ListedJob extends Job, JobId {
+  /** Its values for KEY buckets, as scheduled. `listJobs` always sets it; it is optional so that a mock need not. */
+  keys?: Record<string, string>;
+}
+
+export async function* listJobs(cluster: Cluster, pool: string, options: ListJobsOptions): AsyncGenerator<ListedJob> {
   const { state, group, ...filter } = checkFilter(pool, options, { lane: name, failureCode: name, state: listedState });
   const request = { pool, pageSize: 1000, pageToken: '' };
   do {
@@ -55,7 +61,7 @@ export async function* listJobs(cluster: Cluster, pool: string, options: ListJob
       ? await cluster.call('ListDead', { ...request, filter: filter as DeadFilter }, { attemptMs: PAGE_MS })
       : await cluster.call('ListEntries', { ...request, ...filter, group, state: state === 'RUNNING' ? 'CLAIMED' : state }, { attemptMs: PAGE_MS });
     for (const entry of page.entries) {
-      if (!group || entry.group === group) yield { ...fromEntry(entry), tenant: entry.tenant, key: entry.key };
+      if (!group || entry.group === group) yield { ...fromEntry(entry), tenant: entry.tenant, key: entry.key, keys: entry.keys };
     }
     request.pageToken = page.nextPageToken;
   } while (request.pageToken);

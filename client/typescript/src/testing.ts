@@ -2,8 +2,10 @@
 import { type ChildProcess, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { connect } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { text } from 'node:stream/consumers';
 import { check, either, is } from './check';
 import { type Claim, onFail } from './claim';
 import { Client, type ClientOptions } from './client';
@@ -23,6 +25,7 @@ export class TestNode {
   client!: Client;
   private readonly directory = mkdtempSync(join(tmpdir(), 'admit-'));
   private process?: ChildProcess;
+  private httpPort = 0;
 
   private constructor() {}
 
@@ -57,7 +60,22 @@ export class TestNode {
     const flags = ['--test-mode', '--data', file('data'), '--policy-file', file('policy.yaml'), '--grpc-addr', this.address, '--http-addr', '127.0.0.1:0'];
     const env = Object.fromEntries(Object.entries(process.env).filter(([name]) => !name.startsWith('ADMIT_')));
     this.process = spawn(process.env.ADMITD || packagedProgram() || 'admitd', flags, { env, stdio: ['ignore', 'pipe', 'pipe'] });
-    this.address = await awaitAddress(this.process);
+    [this.address, this.httpPort] = await awaitAddresses(this.process);
+  }
+
+  /**
+   * Moves the node's time forward, and resolves once the jobs that became due can be claimed. It ends no running permit.
+   * The test's own clock does not move.
+   */
+  async advance(durationMs: number): Promise<void> {
+    check('durationMs', durationMs, is.ms);
+    const socket = connect(this.httpPort, '127.0.0.1'); // tests often mock fetch and node:http
+    socket.setTimeout(START_TIMEOUT_MS, () => socket.destroy(new Error('timed out')));
+    socket.write(`POST /test/advance?duration=${durationMs.toFixed(3)}ms HTTP/1.0\r\n\r\n`);
+    const response = await text(socket).catch((cause: Error) => {
+      throw new AdmitError(`advance failed: ${cause.message}; if the node is stopped, call restart first`, { cause });
+    });
+    if (!response.startsWith('HTTP/1.0 200 ')) throw new AdmitError(`advance failed: ${response.split('\r\n\r\n').at(-1)!.trim()}`);
   }
 
   /** Closes the client, stops the node and deletes its data. */
@@ -86,7 +104,7 @@ function packagedProgram(): string | undefined {
   }
 }
 
-function awaitAddress(child: ChildProcess): Promise<string> {
+function awaitAddresses(child: ChildProcess): Promise<[grpcAddress: string, httpPort: number]> {
   return new Promise((resolve, reject) => {
     let output = '';
     const fail = () => reject(new AdmitError(`admitd did not start:\n${output}`));
@@ -96,16 +114,32 @@ function awaitAddress(child: ChildProcess): Promise<string> {
     for (const stream of [child.stdout!, child.stderr!]) {
       stream.on('data', (chunk) => {
         if (output.length < MAX_OUTPUT) output += chunk;
-        const address = /gRPC on (127\.0\.0\.1:\d+)\D/.exec(output)?.[1];
-        if (address) resolve(address);
+        const ready = /gRPC on (127\.0\.0\.1:\d+), metrics on http:\/\/127\.0\.0\.1:(\d+)\//.exec(output);
+        if (ready) resolve([ready[1], Number(ready[2])]);
       });
     }
   });
 }
 
+/** What a handler has set on its claim. Each field is named after its setter, and is absent if that was not called. */
+export interface Report {
+  done?: boolean;
+  /** From `failClaim`. */
+  error?: unknown;
+  nextRun?: Date;
+  actualCost?: number;
+  actualCosts?: Record<string, number>;
+  observed?: Record<string, number>;
+  unbilled?: boolean;
+  overloaded?: boolean;
+  failureCode?: string;
+}
+
+const reports = new WeakMap<Claim, () => Report>();
+
 /**
  * Returns a claim for calling a handler directly. It never expires. `onFail` receives the error of each `failClaim`.
- * To see the time that the handler names, pass your own `setNextRun`.
+ * `reported` returns what the handler set.
  */
 export function makeClaim(fields: Pick<Claim, 'key'> & Partial<Claim> & { onFail?: (error: unknown) => void }): Claim {
   check('key', fields?.key, is.string);
@@ -115,5 +149,23 @@ export function makeClaim(fields: Pick<Claim, 'key'> & Partial<Claim> & { onFail
     ...lease.permit, ...lease.asClaim(),
     category: '', route: '', group: '', dueAt: new Date(), attempt: 1, catchUp: false, cost: 1, costs: {}, ...rest,
   };
-  return Object.assign(claim, { [onFail]: fail });
+  const failure: Pick<Report, 'error'> = {};
+  reports.set(claim, () => ({
+    ...lease.usage, ...failure,
+    ...(lease.done && { done: true }),
+    ...(lease.nextRun && { nextRun: lease.nextRun }),
+    ...(lease.failureCode && { failureCode: lease.failureCode }),
+  }));
+  const recordFailure = (error: unknown): void => {
+    failure.error = error;
+    fail(error);
+  };
+  return Object.assign(claim, { [onFail]: recordFailure });
+}
+
+/** Returns what a handler has set on a claim from `makeClaim`. */
+export function reported(claim: Claim): Report {
+  const report = reports.get(claim);
+  if (!report) throw new TypeError('claim must be the object that makeClaim returned, and not a copy or a claim from a worker');
+  return report();
 }

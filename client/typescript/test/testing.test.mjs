@@ -3,9 +3,46 @@ import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { Client } from '@admitd/client';
-import { makeClaim, TestNode } from '@admitd/client/testing';
+import { Client, failClaim } from '@admitd/client';
+import { makeClaim, reported, TestNode } from '@admitd/client/testing';
 import { admitctl, dir, startNode } from './servers.mjs';
+
+test('advance reaches a waiting worker after a restart, and its errors name the cause', async (t) => {
+  const node = await TestNode.start('pools: [{name: email, buckets: [{name: users, scope: KEY, key: user, capacity: 1, refill: 1, period: 1h}]}]');
+  t.after(() => node.close());
+  await node.client.schedule('email', { tenant: 'acme', key: 'welcome', dueInMs: 7_200_000, keys: { user: 'ann' } });
+  assert.deepEqual(await Array.fromAsync(node.client.listJobs('email'), (job) => job.keys), [{ user: 'ann' }]);
+  await node.advance(3_600_000);
+  await node.stop();
+  await assert.rejects(node.advance(1), /call restart first/);
+  await node.restart();
+  await assert.rejects(node.advance(-1), /durationMs must be/);
+  await assert.rejects(node.advance(4e12), /at most 100 years/);
+
+  const stop = new AbortController();
+  const worker = node.client.work('email', () => stop.abort(), { signal: stop.signal });
+  await sleep(200); // the job runs whether or not the worker is polling by then
+  await node.advance(3_600_000);
+  await worker;
+});
+
+test('reported has all that a handler sets', () => {
+  const claim = makeClaim({ key: 'job' }), error = new Error('down'), nextRun = new Date();
+  assert.deepEqual(reported(claim), {});
+  claim.setDone();
+  failClaim(claim, error);
+  claim.setNextRun(nextRun);
+  claim.setActualCost(0);
+  claim.setActualCosts({ input: 2 });
+  claim.setObserved({ provider: 3 });
+  claim.setUnbilled();
+  claim.setOverloaded();
+  claim.setFailureCode('smtp');
+  assert.deepEqual(reported(claim), {
+    done: true, error, nextRun, actualCost: 0, actualCosts: { input: 2 }, observed: { provider: 3 }, unbilled: true, overloaded: true, failureCode: 'smtp',
+  });
+  assert.throws(() => reported({ ...claim }), /that makeClaim returned/);
+});
 
 test('start errors name the cause', async () => {
   await assert.rejects(TestNode.start('pools: [{name: email, max_activ: 1}]'), /max_activ/);

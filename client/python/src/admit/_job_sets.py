@@ -1,7 +1,7 @@
 """Calls about many jobs: listing and cancelling them by filter, and groups."""
 
 from collections.abc import Mapping
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from typing import Any, Literal, TypedDict
 
 from ._errors import RpcError
@@ -39,6 +39,7 @@ class ListedJob(Job):
 
     tenant: str
     key: str
+    keys: Mapping[str, str] = field(default_factory=dict, hash=False)  #: Its values for KEY buckets, as scheduled.
 
 
 @dataclass(frozen=True)
@@ -70,7 +71,10 @@ class Listing:
         page, _ = await rpc.call(self._request, timeout=_PAGE_TIMEOUT)
         self._request.page_token, self.more = page.next_page_token, bool(page.next_page_token)
         entries = (entry for entry in page.entries if self._group in (None, entry.group))
-        return [ListedJob(**vars(from_entry(entry)), tenant=entry.tenant, key=entry.key) for entry in entries]
+        return [
+            ListedJob(**vars(from_entry(entry)), tenant=entry.tenant, key=entry.key, keys=dict(entry.keys))
+            for entry in entries
+        ]
 
 
 async def cancel(rpc: Rpc, pool: str, dry_run: bool, filters: Mapping[str, Any]) -> int:

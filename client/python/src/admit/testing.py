@@ -3,11 +3,13 @@
 import os
 import re
 import shutil
+import socket
 import subprocess
 import tempfile
 import time
 from collections.abc import Mapping
 from contextlib import suppress
+from dataclasses import dataclass, field
 from datetime import UTC, datetime, timedelta
 from importlib import metadata
 from pathlib import Path
@@ -20,6 +22,7 @@ from ._permit import Claim
 from .v1 import decision_pb2, entry_pb2, permit_pb2, shedding_pb2
 
 _START_TIMEOUT = 60.0
+_READY = re.compile(r"gRPC on (127\.0\.0\.1:\d+), metrics on http://127\.0\.0\.1:(\d+)/")
 
 
 class Node:
@@ -66,11 +69,27 @@ class Node:
                 [self._program, "--test-mode", *flags], cwd=self._directory.name, env=env, stdout=log, stderr=log
             )
         give_up = time.monotonic() + _START_TIMEOUT
-        while not (ready := re.search(r"gRPC on (127\.0\.0\.1:\d+)\D", output.read_text())):
+        while not (ready := _READY.search(output.read_text())):
             if self._process.poll() is not None or time.monotonic() > give_up:
                 raise AdmitError(f"admitd did not start:\n{output.read_text()}")
             time.sleep(0.02)
-        self.address = ready[1]
+        self.address, self._http_port = ready[1], int(ready[2])
+
+    def advance(self, duration: Duration) -> None:
+        """Move the node's time forward, and return once the jobs that became due can be claimed.
+
+        It ends no running permit. The test's own clock does not move.
+        """
+        request = f"POST /test/advance?duration={seconds('duration', duration):.6f}s HTTP/1.0\r\n\r\n"
+        try:  # with a plain socket, because tests often mock the HTTP libraries
+            with socket.create_connection(("127.0.0.1", self._http_port), _START_TIMEOUT) as connection:
+                connection.sendall(request.encode())
+                with connection.makefile("rb") as response:
+                    head, _, body = response.read().decode().partition("\r\n\r\n")
+        except OSError as error:
+            raise AdmitError(f"advance failed: {error}; if the node is stopped, call restart first") from error
+        if not head.startswith("HTTP/1.0 200 "):
+            raise AdmitError(f"advance failed: {body.strip()}")
 
     def close(self) -> None:
         """Close the client, stop the node and delete its data."""
@@ -116,10 +135,37 @@ def make_claim(
     cost: int = 1,
     costs: Mapping[str, int] | None = None,
 ) -> Claim:
-    """Return a claim for calling a handler directly. It never expires."""
+    """Return a claim for calling a handler directly. It never expires. `reported` returns what the handler set."""
     permit = permit_pb2.Permit(pool=pool, tenant=tenant, lane=lane, fence=1, state=permit_pb2.PERMIT_STATE_SPENT)
     message = entry_pb2.Claim(
         permit=permit, key=key, category=category, route=route, group=group, attempt=attempt, cost=cost, costs=costs
     )
     message.due_at.FromDatetime(due_at or datetime.now(UTC))
     return Claim(message, shedding_pb2.Shedding(), time.monotonic())
+
+
+@dataclass(frozen=True, kw_only=True)
+class Report:
+    """What a handler has set on its claim. Each field is named after its setter, and has its default if unset."""
+
+    done: bool = False
+    error: BaseException | None = None  #: From `fail`.
+    next_run: datetime | timedelta | None = None  #: A delay in seconds becomes a timedelta.
+    actual_cost: int | None = None
+    actual_costs: Mapping[str, int] = field(default_factory=dict)
+    observed: Mapping[str, int] = field(default_factory=dict)
+    unbilled: bool = False
+    overloaded: bool = False
+    failure_code: str = ""
+
+
+def reported(claim: Claim) -> Report:
+    """Return what a handler has set on a claim from `make_claim`."""
+    check_type("claim", claim, Claim)
+    return Report(
+        done=claim._done,
+        error=claim._failure,
+        next_run=next(iter(claim._next_run.values()), None),
+        failure_code=claim._failure_code,
+        **claim._report,
+    )

@@ -37,7 +37,8 @@ type Config struct {
 	// PolicyFile is the policy of a single node, which reads it at each start and SIGHUP. A cluster uses it only for its
 	// first policy.
 	PolicyFile string `yaml:"policy_file"`
-	// TestMode makes a single node on loopback a throwaway one for tests. PolicyFile is then only its first policy.
+	// TestMode makes a single node on loopback a throwaway one for tests. PolicyFile is then only its first policy,
+	// and a test can advance its time.
 	TestMode bool `yaml:"test_mode"`
 	// HoldFeatureLevel keeps the cluster at the previous release's feature level until `admitctl cluster upgrade`, so that
 	// it can be rolled back.

@@ -23,7 +23,7 @@ func bindNode(f *pflag.FlagSet, c *Config) {
 	f.VarPF(optionalBool{&c.HTTPReadOnly}, "http-read-only", "", "limit the JSON API to the reads that the web UI needs (default: on a node without credentials, writes need the admin token)").NoOptDefVal = "true"
 	f.BoolVar(&c.Profiles, "profiles", c.Profiles, "serve pprof profiles at /debug/pprof on --http-addr")
 	f.StringVar(&c.PolicyFile, "policy-file", c.PolicyFile, "policy file, which a single node reads at each start and SIGHUP; in a cluster, only the first policy (default: a sample policy)")
-	f.BoolVar(&c.TestMode, "test-mode", c.TestMode, "run a throwaway node for tests, which accepts another policy than --policy-file")
+	f.BoolVar(&c.TestMode, "test-mode", c.TestMode, "run a throwaway node for tests, which can advance its time and accepts another policy than --policy-file")
 	f.BoolVar(&c.HoldFeatureLevel, "hold-feature-level", c.HoldFeatureLevel, "after an upgrade, keep the data usable by the previous release until admitctl cluster upgrade is run")
 
 	f.StringVar(&c.BackupDir, "backup-dir", c.BackupDir, "directory for scheduled backups (default: none are taken)")

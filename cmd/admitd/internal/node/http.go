@@ -28,6 +28,7 @@ import (
 //   - /api/: the JSON API, with the same authentication as gRPC. Without any, writes need the AdminToken.
 //   - /forward-auth/: ShouldRateLimit for nginx, Caddy and Traefik.
 //   - /json and /healthcheck: ShouldRateLimit and /readyz as envoyproxy/ratelimit serves them.
+//   - /test/advance: moves the time of a node in test mode. Any other node refuses.
 func (n *Node) serveHTTP(context.Context) error {
 	mux := http.NewServeMux()
 	mux.Handle("GET /metrics", n.guarded((*server.Permissions).MayScrape, "metrics, admin or an unscoped reader", promhttp.HandlerFor(n.reg, promhttp.HandlerOpts{
@@ -40,6 +41,7 @@ func (n *Node) serveHTTP(context.Context) error {
 	mux.HandleFunc("GET /healthz", func(w http.ResponseWriter, _ *http.Request) { writeText(w, http.StatusOK, "alive") })
 	mux.HandleFunc("GET /readyz", n.readyz)
 	mux.HandleFunc("GET /healthcheck", n.healthcheck)
+	mux.Handle("POST /test/advance", n.advanceHandler())
 	mux.HandleFunc("/json", n.serveAPI)
 	mux.HandleFunc("/forward-auth/", n.serveForwardAuth)
 	mux.Handle("/", webui.Handler())

@@ -168,6 +168,7 @@ func (n *Node) HTTPAddr() string { return n.httpListener.Addr().String() }
 
 func (n *Node) openStore(context.Context) (err error) {
 	cfg := raftstore.Config{Dir: n.cfg.Data, WriteLimit: n.cfg.DiskTimeout, Cluster: n.cluster(), HoldLevel: n.cfg.HoldFeatureLevel, MemoryLimit: memoryLimit()}
+	cfg.TestMode = n.cfg.TestMode
 	cfg.CheckNewCluster = func(id string) error { return backup.CheckNewCluster(n.cfg.BackupDir, n.cfg.Data, id) }
 	n.store, err = raftstore.Open(cfg, n.log, n.reg, clock.System())
 	if err != nil {
