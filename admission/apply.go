@@ -71,7 +71,7 @@ func (s *State) applyStage(ops []Op, results []Result, stage func(Op) Result) {
 // advance moves time forward to the log entry's timestamp, plus any gap without a leader.
 func (s *State) advance(e *Entry) {
 	s.index, s.positions, s.waitEnds, s.due.newKeyed = e.Index, 0, nil, 0
-	s.permitEnds = s.permitEnds[:0]
+	s.permitEnds, s.lateness = s.permitEnds[:0], s.lateness[:0]
 	lastT, lastW, lastOffset := s.t, s.w, s.leaseOffset
 	s.t, s.w = max(s.t, e.T), e.W
 	for _, op := range e.Ops {

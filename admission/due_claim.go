@@ -147,6 +147,9 @@ func (d *dispatch) beginAttempt(f *flow, e *dueJob) *dueJob {
 	e.adoptPolicy()
 	d.s.due.skipMissed(e)
 	e.attempts++
+	if e.onFirstClaim() {
+		d.s.reportLateness(e, StageFirstClaim)
+	}
 	d.s.due.runBegan(f.tenant, e.key)
 	return e
 }

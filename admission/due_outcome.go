@@ -20,6 +20,7 @@ func (s *State) finishClaim(ref permitRef, ended Attempt, how claimEnd) {
 	e, outcome, at := s.due.jobToWrite(ref.permit.flow.tenant, ref.job(), ref.occurrence()), ended.Outcome, ended.EndedAt
 	if outcome == OutcomeDone {
 		s.recordFinished(e, finished.Done, ref.permit)
+		s.reportLateness(e, StageDone)
 	}
 	if outcome == OutcomeDone && e.dedupe && how.next.at == 0 { // with a next run, the job has not finished
 		t := e.flow().tenant

@@ -245,12 +245,13 @@ func TestAPausedGroupIsShown(t *testing.T) {
 		v := s.Shedding(s.t, s.w, SheddingQuery{Pool: "p", Tenant: "a"})
 		return fmt.Sprint(v.Held, v.Totals, v.Lanes)
 	}
-	held := HeldTenant{Tenant: "a", Lane: "default", Reason: Paused, Due: 2, OldestAge: 2*time.Second - 1, RetryAfter: Absent, PausedGroup: "g"}
+	held := HeldTenant{Tenant: "a", Lane: "default", Reason: Paused, Limit: "paused_group", Due: 2, OldestAge: 2*time.Second - 1, RetryAfter: Absent, PausedGroup: "g"}
 	want(t, "held", show(), fmt.Sprint([]HeldTenant{held}, []HeldTotal{{Paused, 1}}, []LaneState{{Lane: "default"}}))
 	s.wait(1)
 	want(t, "with other work", show(), fmt.Sprint([]HeldTenant(nil), []HeldTotal(nil), []LaneState{{Lane: "default", Depth: 1}}))
 	s.do(Pause{Pool: "p", Kind: TargetTenant, Name: "a"})
 	held.Due, held.OldestAge = 3, 2*time.Second
+	held.Limit = "paused"
 	want(t, "all paused", show(), fmt.Sprint([]HeldTenant{held}, []HeldTotal{{Paused, 1}}, []LaneState{{Lane: "default"}}))
 	s.do(Pause{Pool: "p", Kind: TargetTenant, Name: "a", Resume: true})
 	s.setGroup("g", true)

@@ -103,6 +103,17 @@ func TestViewsDoNotChange(t *testing.T) {
 			}
 			all := h.Shedding(h.t, h.w, SheddingQuery{Pool: p.Name, HeldRows: 1000, Unclaimed: true})
 			want(t, "lanes and totals", fmt.Sprint(view.Lanes, view.Totals, view.At, view.Index), fmt.Sprint(all.Lanes, all.Totals, all.At, all.Index))
+			named := slices.Collect(view.All(HeldFilter{}))
+			h.NameLimits(h.t, h.w, p.Name, named)
+			for i, row := range all.Held {
+				if !slices.ContainsFunc(named, func(o HeldTenant) bool { return byName(row, o) == 0 && o.Limit == row.Limit }) {
+					t.Fatalf("%+v has another limit in the view: %+v", row, named)
+				}
+				if row.Limit == "" && row.Reason != WorkerWait {
+					t.Fatalf("%+v names no limit", row)
+				}
+				all.Held[i].Limit = ""
+			}
 			shots = append(shots, shot{view, all.Held})
 		}
 		for range rapid.IntRange(0, 3).Draw(t, "entries since") {

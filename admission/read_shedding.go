@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/admitd/admit/admission/internal/collection"
+	"github.com/admitd/admit/admission/internal/limit"
 )
 
 // This file builds the shedding report: which demand in a pool is held back, and why.
@@ -52,6 +53,8 @@ type HeldTenant struct {
 	// Category is that of the flow's track.
 	Category string
 	Reason   Reason
+	// Limit is the Limit.Name of the limit that has that reason, or empty. A View leaves it to State.NameLimits.
+	Limit string
 	// Due counts due jobs, and Waiting queued requests.
 	Due       int64
 	Waiting   int64
@@ -60,6 +63,8 @@ type HeldTenant struct {
 	RetryAfter time.Duration
 	// PausedGroup is the paused group with the oldest due job, whatever Reason is, or empty.
 	PausedGroup string
+	// track names the flow's track for NameLimits, since tracks can have the same Category.
+	track string
 }
 
 // HeldTotal counts the flows that are held for one reason, so a tenant can count more than once.
@@ -109,6 +114,10 @@ type shedView struct {
 	sums   ownSums
 	// tracks has the blocking reasons of each track that has work, in the order of pool.tracks.
 	tracks []trackReasons
+	// lacked has the POOL buckets that the first work of some fair queue waits for, and lacksSlot means that some waits for
+	// a slot. The work behind it is held by the same limits.
+	lacked    limit.Mask
+	lacksSlot bool
 }
 
 func (s *State) shedView(p *pool, at Instant, w Wall) *shedView {
@@ -271,7 +280,10 @@ func (v *shedView) row(f *flow) (HeldTenant, bool) {
 	why := v.reason(f)
 	row.Reason = v.callReason(f, why)
 	if why != ReasonNone && row.Reason == why { // a per-call reason has no retry time
-		row.RetryAfter = v.retryAfter(f)
+		row.RetryAfter, row.Limit = v.retryAfter(f, why)
+	}
+	if row.Limit == "" {
+		row.Limit = v.limitName(f, row.Reason)
 	}
 	if v.awaitsWorker(f.track) {
 		row.Reason = f.row.totals.orWorkerWait(row.Reason)
@@ -292,6 +304,7 @@ func (totals *flowTotals) orWorkerWait(why Reason) Reason {
 func (row *flowRow) held(w Wall) HeldTenant {
 	at := &row.totals
 	h := HeldTenant{Tenant: row.tenant.id, Lane: row.lane.name, Category: row.track.category, Due: at.due, Waiting: at.waiting, RetryAfter: Absent}
+	h.track = row.track.name
 	if at.paused != nil {
 		h.PausedGroup = at.paused.group
 	}
@@ -310,10 +323,11 @@ func (v *shedView) reason(f *flow) Reason {
 	return own.of(&f.row.totals)
 }
 
-// retryAfter returns the time until the flow could get its next grant, or Absent.
-func (v *shedView) retryAfter(f *flow) time.Duration {
+// retryAfter returns the time until the flow could get its next grant, or Absent. If its check finds that a single limit
+// holds the flow, for the reason why, it also returns that limit's name, which saves limitName's work for most rows.
+func (v *shedView) retryAfter(f *flow, why Reason) (_ time.Duration, name string) {
 	if f.row.totals.held == Paused || f.row.sources[fromJobs].state == heldFor(LockBusy) { // time ends neither
-		return Absent
+		return Absent, ""
 	}
 	n := need{Usage: f.headUsage(fromJobs), seq: f.row.jobArrival}
 	if !f.has(fromJobs) {
@@ -324,13 +338,16 @@ func (v *shedView) retryAfter(f *flow) time.Duration {
 		}
 	}
 	if n.TakesTenantSlot() && f.capReason() != ReasonNone {
-		return Absent
+		return Absent, ""
 	}
 	var c limitCheck
 	c.begin(v.s, f, n, v.at)
 	v.checkHeld(&c)
 	if c.reason == ReasonNone || (f.queued == [2]int64{} && !f.has(fromJobs)) {
-		return Absent
+		return Absent, ""
 	}
-	return untilMillis(c.now, c.readyAt)
+	if c.reason == why && len(c.blocking) == 1 {
+		name = c.blocking[0].Name
+	}
+	return untilMillis(c.now, c.readyAt), name
 }

@@ -114,6 +114,7 @@ func (v *shedView) findHeld() {
 	var awaited []awaitedBuckets
 	v.s.walk(p, []*poll{p.readerPoll(nil, v.at)}, &setAsides{}, v.at, func(h head) bool {
 		why := h.reason(v.at)
+		v.lacked, v.lacksSlot = v.lacked.Or(h.lacks).Or(h.stuck), v.lacksSlot || h.lacksSlot
 		if own, _ := v.searchTrack(h.Flow.track); h.aside {
 			h.keeps, h.keepsBelow = limit.Mask{}, h.keeps
 		} else {

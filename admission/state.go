@@ -47,6 +47,7 @@ type State struct {
 	probes     []probe
 	waitEnds   []WaitEnd
 	permitEnds []PermitEnd
+	lateness   []Lateness
 }
 
 // counters are the clocks and sequence numbers that all parts of a State share.

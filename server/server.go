@@ -127,6 +127,7 @@ func New(store Store, opts Options, log *slog.Logger, reg prometheus.Registerer)
 	collectors := slices.Concat(decisions.collectors(), sessions.collectors(), forwards.Collectors(), overload.Collectors(),
 		past.Collectors(), envoy.collectors(), shares.collectors(),
 		[]prometheus.Collector{calls, overHTTP, newStateCollector(store), &budgetCollector{replica: store}, &usageCollector{replica: store},
+			&oldestDueCollector{replica: store},
 			memoryCollector{store}, consumerCollector{store}, workerCollector{workers, traffic}, newTrafficCollector(traffic)})
 	if err := register(reg, collectors...); err != nil {
 		return nil, err

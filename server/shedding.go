@@ -2,6 +2,7 @@ package server
 
 import (
 	"context"
+	"slices"
 	"time"
 
 	"google.golang.org/grpc"
@@ -10,6 +11,7 @@ import (
 
 	"github.com/admitd/admit/admission"
 	admitv1 "github.com/admitd/admit/proto/admit/v1"
+	"github.com/admitd/admit/raftstore"
 	"github.com/admitd/admit/server/internal/convert"
 )
 
@@ -41,20 +43,37 @@ func (s *statusService) GetShedding(in *admitv1.GetSheddingRequest, stream grpc.
 	defer done()
 	out := &admitv1.GetSheddingResponse{Shedding: convert.WriteShedding(&p.Shedding), Age: old}
 	out.Shedding.Traffic = s.reads.router.ownTraffic(stream.Context(), in.GetStale(), q.Pool, q.Filter.Tenant)
+	var rows []admission.HeldTenant
 	for row := range p.All(q.Filter) {
-		if len(out.Shedding.Held) == sheddingChunk {
-			out.Shedding.More = true
+		if len(rows) == sheddingChunk {
+			out.Shedding.Held, out.Shedding.More = s.writeHeld(q.Pool, rows), true
 			if err := stream.Send(out); err != nil {
 				return err
 			}
-			out = &admitv1.GetSheddingResponse{Shedding: &admitv1.Shedding{}}
+			out, rows = &admitv1.GetSheddingResponse{Shedding: &admitv1.Shedding{}}, rows[:0]
 		}
-		out.Shedding.Held = append(out.Shedding.Held, convert.WriteHeld(row))
+		rows = append(rows, row)
 	}
 	if err := stream.Context().Err(); err != nil {
 		return err
 	}
+	out.Shedding.Held = s.writeHeld(q.Pool, rows)
 	return stream.Send(out)
+}
+
+// writeHeld names the limits of a View's rows, and converts them. It takes the state's lock for a few rows at a time, so that
+// a long list does not delay the log.
+func (s *statusService) writeHeld(pool string, rows []admission.HeldTenant) (out []*admitv1.HeldTenant) {
+	const rowsPerLock = 250
+	for part := range slices.Chunk(rows, rowsPerLock) {
+		s.reads.replica.ViewAt(raftstore.ReadPoint{}, func(st *admission.State, at admission.Instant, w admission.Wall) {
+			st.NameLimits(at, w, pool, part)
+		})
+	}
+	for _, row := range rows {
+		out = append(out, convert.WriteHeld(row))
+	}
+	return out
 }
 
 func (s *statusService) TopShed(ctx context.Context, in *admitv1.TopShedRequest) (*admitv1.TopShedResponse, error) {
@@ -77,12 +96,16 @@ func (s *statusService) topHeld(ctx context.Context, stale bool, pool string, f 
 	}
 	defer done()
 	out := &admitv1.TopShedResponse{ClusterTime: durationpb.New(time.Duration(p.At)), LogIndex: p.Index, Age: old}
-	for _, t := range p.Top(n, f) {
-		row := &admitv1.TopTenant{Tenant: t.Tenant, Total: t.Due + t.Waiting}
-		for _, h := range t.Held {
-			row.Held = append(row.Held, convert.WriteHeld(h))
-		}
-		out.Tenants = append(out.Tenants, row)
+	top := p.Top(n, f)
+	var rows []admission.HeldTenant
+	for _, t := range top {
+		rows = append(rows, t.Held...)
+	}
+	held := s.writeHeld(pool, rows)
+	for _, t := range top {
+		own := len(t.Held)
+		out.Tenants = append(out.Tenants, &admitv1.TopTenant{Tenant: t.Tenant, Total: t.Due + t.Waiting, Held: held[:own:own]})
+		held = held[own:]
 	}
 	if err := ctx.Err(); err != nil {
 		return nil, err

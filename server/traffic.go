@@ -21,6 +21,7 @@ type trafficCounter struct {
 	store    Store
 	recorder *traffic.Recorder
 	outcomes outcomeTotals
+	lateness latenessTotals
 	warnings rateWarnings
 	// lostCorrections counts the releases whose refund or actual cost came after the cluster had forgotten the
 	// permit. It has no pool label, because a permit token does not name its pool.
@@ -43,9 +44,9 @@ func newTrafficCounter(store Store) *trafficCounter {
 	})}
 }
 
-// start subscribes to the ends of permits, and calls Recorder.Settle periodically until ctx ends.
+// start subscribes to the committed log entries, and calls Recorder.Settle periodically until ctx ends.
 func (t *trafficCounter) start(ctx context.Context) {
-	t.store.ObserveCommits(t.countPermitEnds)
+	t.store.ObserveCommits(t.countCommit)
 	recorder := t.recorder
 	t.settling.Go(func() {
 		tick := time.NewTicker(traffic.SampleInterval)
@@ -110,6 +111,7 @@ func (t *trafficCounter) setPolicy(policy admission.Policy, revision int64) {
 	}
 	t.recorder.Configure(units)
 	t.outcomes.configure(policy)
+	t.lateness.configure(policy)
 	t.warnings.configure(policy)
 	t.revision.Store(revision)
 }

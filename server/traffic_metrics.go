@@ -13,7 +13,7 @@ import (
 // comparedTenants is how many tenants are fetched by usage, and how many by refusals, to sum their weights.
 const comparedTenants = 100
 
-// trafficCollector reports how permits ended, and compares each pool's busiest tenant with the others.
+// trafficCollector reports how permits ended and how late jobs were, and compares each pool's busiest tenant with the others.
 type trafficCollector struct {
 	traffic                *trafficCounter
 	usage, weight, refused *prometheus.Desc
@@ -36,12 +36,16 @@ func (c *trafficCollector) Describe(ch chan<- *prometheus.Desc) {
 	ch <- c.weight
 	ch <- c.refused
 	ch <- permitsEnded
+	for _, d := range latenessDescs {
+		ch <- d
+	}
 }
 
 // Collect implements prometheus.Collector. Only the leader has the counts by tenant.
 func (c *trafficCollector) Collect(ch chan<- prometheus.Metric) {
 	c.traffic.configure()
 	c.traffic.outcomes.collect(ch)
+	c.traffic.lateness.collect(ch)
 	for _, pool := range c.traffic.recorder.Pools() {
 		all := c.traffic.report(pool, traffic.Query{N: comparedTenants})
 		rows := slices.DeleteFunc(all.GetTenants(), func(row *admitv1.TenantTraffic) bool { return row.Tenant == "" })

@@ -34,7 +34,12 @@ type outcomeTotals struct {
 func (o *outcomeTotals) configure(policy admission.Policy) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
-	lanes := map[poolLane]traffic.Outcomes{}
+	o.lanes = policyLanes(policy, o.lanes)
+}
+
+// policyLanes returns a map of the policy's lanes, with their values from old.
+func policyLanes[V any](policy admission.Policy, old map[poolLane]V) map[poolLane]V {
+	lanes := map[poolLane]V{}
 	for i := range policy.Pools {
 		p := &policy.Pools[i]
 		named := p.Lanes
@@ -43,10 +48,10 @@ func (o *outcomeTotals) configure(policy admission.Policy) {
 		}
 		for _, l := range named {
 			key := poolLane{p.Name, l.Name}
-			lanes[key] = o.lanes[key]
+			lanes[key] = old[key]
 		}
 	}
-	o.lanes = lanes
+	return lanes
 }
 
 // add counts ended permits. configure must have been called first.
@@ -70,15 +75,16 @@ func (o *outcomeTotals) collect(ch chan<- prometheus.Metric) {
 	}
 }
 
-// countPermitEnds counts the permits that a log entry has ended. Unlike grants, they are not counted in the
-// handlers: an expiry has no call, and a release's result has no lane.
-func (t *trafficCounter) countPermitEnds(st *admission.State) {
-	ends := st.PermitEnds()
-	if len(ends) == 0 {
+// countCommit counts the permits that a log entry has ended, and the lateness of its jobs. Unlike grants, they are not
+// counted in the handlers: an expiry has no call, and a release's result has no lane.
+func (t *trafficCounter) countCommit(st *admission.State) {
+	ends, lateness := st.PermitEnds(), st.Lateness()
+	if len(ends)+len(lateness) == 0 {
 		return
 	}
 	policy, revision, _ := st.Policy()
 	t.setPolicy(policy, revision)
+	t.lateness.add(lateness)
 	for _, e := range ends {
 		t.outcomes.add(e)
 		t.recorder.End(e)

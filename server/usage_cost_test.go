@@ -69,7 +69,7 @@ func (s *customerStore) usage() *usageService {
 // registry has the collectors that read the state in every scrape.
 func (s *customerStore) registry() *prometheus.Registry {
 	reg := prometheus.NewRegistry()
-	reg.MustRegister(newStateCollector(s), &budgetCollector{replica: s}, memoryCollector{s}, consumerCollector{s},
+	reg.MustRegister(newStateCollector(s), &budgetCollector{replica: s}, &oldestDueCollector{replica: s}, memoryCollector{s}, consumerCollector{s},
 		workerCollector{newWorkerWatch(s), newTrafficCounter(s)})
 	return reg
 }

@@ -529,3 +529,26 @@ tests:
   - expr: 'count by (consumer) (ALERTS{alertname="AdmitEventConsumerLags", alertstate="firing"})'
     eval_time: 30m
     exp_samples: [{labels: '{consumer="stopped"}', value: 1}]
+- name: the objective for starting jobs covers the top lane, on whichever node leads
+  interval: 1m
+  input_series:
+  - {series: 'admit_lane_rank{job="admit", instance="a", pool="late", lane="top"}', values: '0x60'}
+  - {series: 'admit_job_start_delay_seconds_bucket{job="admit", instance="b", pool="late", lane="top", le="60"}', values: '0+95x60'}
+  - {series: 'admit_job_start_delay_seconds_bucket{job="admit", instance="b", pool="late", lane="top", le="+Inf"}', values: '0+100x60'}
+  - {series: 'admit_lane_rank{job="admit", instance="a", pool="late-v3", lane="top"}', values: '0x60'}
+  - {series: 'admit_job_start_delay_seconds_bucket{job="admit", instance="b", pool="late-v3", lane="top", le="60.0"}', values: '0+95x60'}
+  - {series: 'admit_job_start_delay_seconds_bucket{job="admit", instance="b", pool="late-v3", lane="top", le="+Inf"}', values: '0+100x60'}
+  - {series: 'admit_lane_rank{job="admit", instance="a", pool="late", lane="bulk"}', values: '1x60'}
+  - {series: 'admit_job_start_delay_seconds_bucket{job="admit", instance="b", pool="late", lane="bulk", le="60"}', values: '0+10x60'}
+  - {series: 'admit_job_start_delay_seconds_bucket{job="admit", instance="b", pool="late", lane="bulk", le="+Inf"}', values: '0+100x60'}
+  - {series: 'admit_lane_rank{job="admit", instance="a", pool="punctual", lane="top"}', values: '0x60'}
+  - {series: 'admit_job_start_delay_seconds_bucket{job="admit", instance="b", pool="punctual", lane="top", le="60"}', values: '0+995x60'}
+  - {series: 'admit_job_start_delay_seconds_bucket{job="admit", instance="b", pool="punctual", lane="top", le="+Inf"}', values: '0+1000x60'}
+  - {series: 'admit_lane_rank{job="admit", instance="a", pool="idle", lane="top"}', values: '0x60'}
+  - {series: 'admit_job_start_delay_seconds_bucket{job="admit", instance="b", pool="idle", lane="top", le="60"}', values: '0+0x60'}
+  - {series: 'admit_job_start_delay_seconds_bucket{job="admit", instance="b", pool="idle", lane="top", le="+Inf"}', values: '0+0x60'}
+  promql_expr_test:
+  - {expr: 'ALERTS{alertname="AdmitJobsStartLate", alertstate="firing"}', eval_time: 10m}
+  - expr: 'count by (pool, lane) (ALERTS{alertname="AdmitJobsStartLate", alertstate="firing"})'
+    eval_time: 45m
+    exp_samples: [{labels: '{pool="late", lane="top"}', value: 1}, {labels: '{pool="late-v3", lane="top"}', value: 1}]

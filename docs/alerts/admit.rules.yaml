@@ -100,6 +100,19 @@ groups:
       summary: "The oldest work in top lane {{ $labels.lane }} of pool {{ $labels.pool }} has waited {{ $value | humanizeDuration }}."
       cure: "Run admitctl health {{ $labels.pool }}. If no limit blocks the work, check that workers are polling."
       runbook: docs/operate/runbook.md#admittoplanelate
+  # An example objective: 99% of the top lane's jobs start within 60 s of their due time. le must be one of the
+  # histogram's buckets, which Prometheus 3 stores as "60.0".
+  - alert: AdmitJobsStartLate
+    expr: |
+      1 - sum by (job, namespace, pool, lane) (rate(admit_job_start_delay_seconds_bucket{le=~"60|60.0"}[30m]))
+      / sum by (job, namespace, pool, lane) (rate(admit_job_start_delay_seconds_bucket{le="+Inf"}[30m])) > 0.01
+      and on (job, namespace, pool, lane) admit_lane_rank == 0
+    for: 15m
+    labels: {severity: ticket}
+    annotations:
+      summary: "{{ $value | humanizePercentage }} of the jobs in top lane {{ $labels.lane }} of pool {{ $labels.pool }} started over 60 s late."
+      cure: "Run admitctl shed {{ $labels.pool }} --lane {{ $labels.lane }} for the limit that holds them. For WORKER_WAIT, add workers."
+      runbook: docs/operate/runbook.md#admitjobsstartlate
   - alert: AdmitShedRatio
     expr: |
       sum by (job, namespace, pool, reason) (rate(admit_decisions_total{decision="shed"}[10m]))

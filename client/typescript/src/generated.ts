@@ -119,7 +119,7 @@ export interface Permit { token: string; fence: number; expiresInMs?: number; po
 export interface Shed { reason: Reason; blocking: Limit[]; retryAfterMs?: number; pollAfterMs?: number; earliestExpiryMs?: number; maxGrantable?: number; lane: string; truncated: boolean; queued: boolean; denial?: Denial }
 export interface WouldGrant { lane: string }
 export interface LaneState { lane: string; depth: number; oldestAgeMs?: number; yielding: boolean }
-export interface HeldTenant { tenant: string; lane: string; reason: Reason; due: number; waiting: number; oldestAgeMs?: number; retryAfterMs?: number; pausedGroup: string; category?: string }
+export interface HeldTenant { tenant: string; lane: string; reason: Reason; due: number; waiting: number; oldestAgeMs?: number; retryAfterMs?: number; pausedGroup: string; category?: string; limit?: string }
 export interface HeldTotal { reason: Reason; tenants: number }
 export interface TenantTraffic { tenant: string; lastMinute?: TrafficCounts; last_15Minutes?: TrafficCounts; weight: number }
 export type LimitScope = 'UNSPECIFIED' | 'POOL' | 'TENANT' | 'LANE' | 'KEY' | 'KEY_ALL_TENANTS';
@@ -240,7 +240,7 @@ export const schema: [namespace: string, types: object][] = [
   ["admit.v1",{"Shed":{"oneofs":{"_maxGrantable":{"oneof":["maxGrantable"]}},"fields":{"reason":{"type":"Reason","id":1},"blocking":{"rule":"repeated","type":"Limit","id":2},"retryAfter":{"type":"google.protobuf.Duration","id":3},"pollAfter":{"type":"google.protobuf.Duration","id":4},"earliestExpiry":{"type":"google.protobuf.Duration","id":5},"maxGrantable":{"type":"int64","id":6,"options":{"proto3_optional":true}},"lane":{"type":"string","id":7},"truncated":{"type":"bool","id":8},"queued":{"type":"bool","id":9},"denial":{"type":"Denial","id":10}}}}],
   ["admit.v1",{"WouldGrant":{"fields":{"lane":{"type":"string","id":1}}}}],
   ["admit.v1",{"LaneState":{"fields":{"lane":{"type":"string","id":1},"depth":{"type":"int64","id":2},"oldestAge":{"type":"google.protobuf.Duration","id":3},"yielding":{"type":"bool","id":4}}}}],
-  ["admit.v1",{"HeldTenant":{"fields":{"tenant":{"type":"string","id":1},"lane":{"type":"string","id":2},"reason":{"type":"Reason","id":3},"due":{"type":"int64","id":4},"waiting":{"type":"int64","id":5},"oldestAge":{"type":"google.protobuf.Duration","id":6},"retryAfter":{"type":"google.protobuf.Duration","id":7},"pausedGroup":{"type":"string","id":8},"category":{"type":"string","id":9}}}}],
+  ["admit.v1",{"HeldTenant":{"fields":{"tenant":{"type":"string","id":1},"lane":{"type":"string","id":2},"reason":{"type":"Reason","id":3},"due":{"type":"int64","id":4},"waiting":{"type":"int64","id":5},"oldestAge":{"type":"google.protobuf.Duration","id":6},"retryAfter":{"type":"google.protobuf.Duration","id":7},"pausedGroup":{"type":"string","id":8},"category":{"type":"string","id":9},"limit":{"type":"string","id":10}}}}],
   ["admit.v1",{"HeldTotal":{"fields":{"reason":{"type":"Reason","id":1},"tenants":{"type":"int64","id":2}}}}],
   ["admit.v1",{"TenantTraffic":{"fields":{"tenant":{"type":"string","id":1},"lastMinute":{"type":"TrafficCounts","id":2},"last_15Minutes":{"type":"TrafficCounts","id":3},"weight":{"type":"int64","id":4}}}}],
   ["admit.v1",{"LimitKind":{"values":{"LIMIT_KIND_UNSPECIFIED":0,"LIMIT_KIND_RATE":1,"LIMIT_KIND_QUOTA":2,"LIMIT_KIND_CONCURRENCY":3}}}],

@@ -417,7 +417,12 @@ type HeldTenant struct {
 	// Empty if no paused group has one. ListPausedGroups returns all groups.
 	PausedGroup string `protobuf:"bytes,8,opt,name=paused_group,json=pausedGroup,proto3" json:"paused_group,omitempty"`
 	// The work's category, if that queues apart, such as one that a bucket names.
-	Category      string `protobuf:"bytes,9,opt,name=category,proto3" json:"category,omitempty"`
+	Category string `protobuf:"bytes,9,opt,name=category,proto3" json:"category,omitempty"`
+	// The limit behind `reason`, named as in a refusal's Limit.name: a bucket, or a limit such as
+	// `max_active`, `lock_key` or `paused`. If several have that reason, it is the first.
+	// Empty for WORKER_WAIT and for reasons that apply to one poll, such as BATCH_FULL. It can also be
+	// empty if the limit has just stopped holding the work.
+	Limit         string `protobuf:"bytes,10,opt,name=limit,proto3" json:"limit,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -511,6 +516,13 @@ func (x *HeldTenant) GetPausedGroup() string {
 func (x *HeldTenant) GetCategory() string {
 	if x != nil {
 		return x.Category
+	}
+	return ""
+}
+
+func (x *HeldTenant) GetLimit() string {
+	if x != nil {
+		return x.Limit
 	}
 	return ""
 }
@@ -834,7 +846,7 @@ const file_admit_v1_shedding_proto_rawDesc = "" +
 	"\x05depth\x18\x02 \x01(\x03R\x05depth\x128\n" +
 	"\n" +
 	"oldest_age\x18\x03 \x01(\v2\x19.google.protobuf.DurationR\toldestAge\x12\x1a\n" +
-	"\byielding\x18\x04 \x01(\bR\byielding\"\xc3\x02\n" +
+	"\byielding\x18\x04 \x01(\bR\byielding\"\xd9\x02\n" +
 	"\n" +
 	"HeldTenant\x12\x16\n" +
 	"\x06tenant\x18\x01 \x01(\tR\x06tenant\x12\x12\n" +
@@ -847,7 +859,9 @@ const file_admit_v1_shedding_proto_rawDesc = "" +
 	"\vretry_after\x18\a \x01(\v2\x19.google.protobuf.DurationR\n" +
 	"retryAfter\x12!\n" +
 	"\fpaused_group\x18\b \x01(\tR\vpausedGroup\x12\x1a\n" +
-	"\bcategory\x18\t \x01(\tR\bcategory\"O\n" +
+	"\bcategory\x18\t \x01(\tR\bcategory\x12\x14\n" +
+	"\x05limit\x18\n" +
+	" \x01(\tR\x05limit\"O\n" +
 	"\tHeldTotal\x12(\n" +
 	"\x06reason\x18\x01 \x01(\x0e2\x10.admit.v1.ReasonR\x06reason\x12\x18\n" +
 	"\atenants\x18\x02 \x01(\x03R\atenants\"\xba\x01\n" +

@@ -104,6 +104,7 @@ func writeHeldRow(out *heldRow, h *admission.HeldTenant) *admitv1.HeldTenant {
 		Lane:        h.Lane,
 		Category:    h.Category,
 		Reason:      Reasons[h.Reason],
+		Limit:       h.Limit,
 		Due:         h.Due,
 		Waiting:     h.Waiting,
 		OldestAge:   setDuration(&out.oldestAge, h.OldestAge),

@@ -203,15 +203,19 @@ func shedPage(w io.Writer, s *admitv1.Shedding) {
 	}
 }
 
-// heldTable prints the tenants whose work is held back. The columns CATEGORY and PAUSED-GROUP appear only if some
-// row needs them.
+// heldTable prints the tenants whose work is held back. The columns LIMIT, CATEGORY and PAUSED-GROUP appear only if
+// some row needs them.
 func heldTable(w io.Writer, held []*admitv1.HeldTenant) {
 	head := "TENANT LANE REASON DUE WAITING OLDEST RETRY"
 	var optional []func(*admitv1.HeldTenant) string
 	for _, column := range []struct {
 		name string
 		cell func(*admitv1.HeldTenant) string
-	}{{"CATEGORY", (*admitv1.HeldTenant).GetCategory}, {"PAUSED-GROUP", (*admitv1.HeldTenant).GetPausedGroup}} {
+	}{
+		{"LIMIT", (*admitv1.HeldTenant).GetLimit},
+		{"CATEGORY", (*admitv1.HeldTenant).GetCategory},
+		{"PAUSED-GROUP", (*admitv1.HeldTenant).GetPausedGroup},
+	} {
 		if slices.ContainsFunc(held, func(h *admitv1.HeldTenant) bool { return column.cell(h) != "" }) {
 			head, optional = head+" "+column.name, append(optional, column.cell)
 		}

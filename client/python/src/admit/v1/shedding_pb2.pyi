@@ -102,7 +102,7 @@ class LaneState(_message.Message):
     def __init__(self, lane: _Optional[str] = ..., depth: _Optional[int] = ..., oldest_age: _Optional[_Union[datetime.timedelta, _duration_pb2.Duration, _Mapping]] = ..., yielding: _Optional[bool] = ...) -> None: ...
 
 class HeldTenant(_message.Message):
-    __slots__ = ("tenant", "lane", "reason", "due", "waiting", "oldest_age", "retry_after", "paused_group", "category")
+    __slots__ = ("tenant", "lane", "reason", "due", "waiting", "oldest_age", "retry_after", "paused_group", "category", "limit")
     TENANT_FIELD_NUMBER: _ClassVar[int]
     LANE_FIELD_NUMBER: _ClassVar[int]
     REASON_FIELD_NUMBER: _ClassVar[int]
@@ -112,6 +112,7 @@ class HeldTenant(_message.Message):
     RETRY_AFTER_FIELD_NUMBER: _ClassVar[int]
     PAUSED_GROUP_FIELD_NUMBER: _ClassVar[int]
     CATEGORY_FIELD_NUMBER: _ClassVar[int]
+    LIMIT_FIELD_NUMBER: _ClassVar[int]
     tenant: str
     lane: str
     reason: Reason
@@ -121,7 +122,8 @@ class HeldTenant(_message.Message):
     retry_after: _duration_pb2.Duration
     paused_group: str
     category: str
-    def __init__(self, tenant: _Optional[str] = ..., lane: _Optional[str] = ..., reason: _Optional[_Union[Reason, str]] = ..., due: _Optional[int] = ..., waiting: _Optional[int] = ..., oldest_age: _Optional[_Union[datetime.timedelta, _duration_pb2.Duration, _Mapping]] = ..., retry_after: _Optional[_Union[datetime.timedelta, _duration_pb2.Duration, _Mapping]] = ..., paused_group: _Optional[str] = ..., category: _Optional[str] = ...) -> None: ...
+    limit: str
+    def __init__(self, tenant: _Optional[str] = ..., lane: _Optional[str] = ..., reason: _Optional[_Union[Reason, str]] = ..., due: _Optional[int] = ..., waiting: _Optional[int] = ..., oldest_age: _Optional[_Union[datetime.timedelta, _duration_pb2.Duration, _Mapping]] = ..., retry_after: _Optional[_Union[datetime.timedelta, _duration_pb2.Duration, _Mapping]] = ..., paused_group: _Optional[str] = ..., category: _Optional[str] = ..., limit: _Optional[str] = ...) -> None: ...
 
 class HeldTotal(_message.Message):
     __slots__ = ("reason", "tenants")
