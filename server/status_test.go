@@ -13,6 +13,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"github.com/admitd/admit/admission"
+	"github.com/admitd/admit/internal/rpc/errinfo"
 	admitv1 "github.com/admitd/admit/proto/admit/v1"
 	"github.com/admitd/admit/raftstore"
 	"github.com/admitd/admit/server/forward"
@@ -103,6 +104,8 @@ var errorTable = []struct {
 	{name: "a denied caller", err: &authz.DeniedError{Message: "no"}, want: told{code: codes.PermissionDenied, reason: "PERMISSION_DENIED"}},
 	{name: "changed permissions", err: errPermissionsChanged,
 		want: told{code: codes.Unavailable, reason: "PERMISSIONS_CHANGED", retry: retryElsewhere}},
+	{name: "a policy that the node refuses", err: errinfo.New(codes.FailedPrecondition, errinfo.PolicyFromFile, "edit the file", 0),
+		want: told{code: codes.FailedPrecondition, reason: "POLICY_FROM_FILE"}},
 	{name: "deadline", err: context.DeadlineExceeded, want: told{code: codes.DeadlineExceeded}},
 	{name: "cancelled", err: context.Canceled, want: told{code: codes.Canceled}},
 	{name: "anything else", err: errors.New("disk at /secret/path is gone"), want: told{code: codes.Internal, reason: "INTERNAL"}},
