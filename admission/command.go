@@ -404,6 +404,8 @@ type DeadFilter struct {
 	// FailureCode selects by the last attempt's failure code. ExactKey requires the key to equal KeyPrefix.
 	FailureCode string
 	ExactKey    bool
+	// Group needs feature level 11 in a Redrive or PurgeDead.
+	Group string
 }
 
 // DeadCursor lets a Redrive or PurgeDead continue where the previous one stopped. The zero cursor is the

@@ -248,6 +248,9 @@ func (f *DeadFilter) selects(v *jobView) bool {
 	if v.state != jobDead || (f.Tenant != "" && f.Tenant != v.tenant.id) || (f.Lane != "" && f.Lane != v.lane().name) || !v.keyMatches(f.KeyPrefix, f.ExactKey) {
 		return false
 	}
+	if f.Group != "" && f.Group != v.queue.group {
+		return false
+	}
 	if f.Outcome == 0 && f.FailureCode == "" {
 		return true
 	}

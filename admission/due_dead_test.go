@@ -143,7 +143,7 @@ func TestRedrive(t *testing.T) {
 func TestRedriveAndPurgeFilter(t *testing.T) {
 	policy := PoolPolicy{Lanes: []LanePolicy{{Name: "high"}, {Name: "low"}}, Categories: map[string]string{"x": "high"}}
 	high := in(0, "a", "run-1")
-	high.Category = "x"
+	high.Category, high.Group = "x", "june"
 	for _, c := range []struct {
 		name   string
 		filter DeadFilter
@@ -152,6 +152,7 @@ func TestRedriveAndPurgeFilter(t *testing.T) {
 		{"all", DeadFilter{}, "[a/run-1 a/run-2 b/run-1 b/z]"},
 		{"a tenant", DeadFilter{Tenant: "b"}, "[b/run-1 b/z]"},
 		{"a lane", DeadFilter{Lane: "high"}, "[a/run-1]"},
+		{"a group", DeadFilter{Group: "june"}, "[a/run-1]"},
 		{"keys", DeadFilter{KeyPrefix: "run-"}, "[a/run-1 a/run-2 b/run-1]"},
 		{"an outcome", DeadFilter{Outcome: OutcomeExpired}, "[b/z]"},
 		{"all of these", DeadFilter{Tenant: "b", Lane: "low", KeyPrefix: "run-", Outcome: OutcomeDead}, "[b/run-1]"},

@@ -107,6 +107,18 @@ func TestExplainNamesTheTenantsAheadOnAValue(t *testing.T) {
 	want(t, "tenants ahead", fmt.Sprint(e.Line.Waiting, e.Line.Due, e.Line.First[0].Tenant, " ", e.Line.First[1].Tenant), "0 2b c")
 }
 
+func TestExplainCountsTheJobsAheadInAParkedQueue(t *testing.T) {
+	for _, allTenants := range []bool{true, false} {
+		b := hostBucket(1)
+		b.AllTenants = allTenants
+		s := tell(t, PoolPolicy{Buckets: []BucketPolicy{b}})
+		s.planPages("a", "x", 5)
+		s.poll(9)
+		e := s.explain(ExplainQuery{Request: Acquire{Pool: "p", Tenant: "a"}, Key: "x/4"})
+		want(t, "jobs ahead", e.Job.Ahead, 3)
+	}
+}
+
 // The lock is held whenever a token comes, and another user takes each token at once.
 func TestWorkThatNeedsALockAndABusyKeyRuns(t *testing.T) {
 	for _, allTenants := range []bool{true, false} {

@@ -44,3 +44,16 @@ func (op ApplyPolicy) RequiredLevel() (FeatureLevel, string) {
 	}
 	return 0, ""
 }
+
+// RequiredLevel implements GatedOp.
+func (op *Redrive) RequiredLevel() (FeatureLevel, string) { return op.Filter.requiredLevel() }
+
+// RequiredLevel implements GatedOp.
+func (op *PurgeDead) RequiredLevel() (FeatureLevel, string) { return op.Filter.requiredLevel() }
+
+func (f *DeadFilter) requiredLevel() (FeatureLevel, string) {
+	if f.Group != "" {
+		return Level11, "filter.group"
+	}
+	return 0, ""
+}

@@ -23,6 +23,16 @@ func TestARelabelWaitsForItsLevel(t *testing.T) {
 	want(t, "below its level", Level10.Check(ApplyPolicy{Relabel: true}).Reason, UpgradeRequired)
 }
 
+func TestAFilterByGroupWaitsForItsLevel(t *testing.T) {
+	for _, op := range []Op{&Redrive{Filter: DeadFilter{Group: "g"}}, &PurgeDead{Filter: DeadFilter{Group: "g"}}} {
+		want(t, "at its level", Level11.Check(op), nil)
+		if err := Level10.Check(op); err == nil || err.Reason != UpgradeRequired {
+			t.Errorf("%T below its level: %v", op, err)
+		}
+	}
+	want(t, "without a group", Level10.Check(&Redrive{}), nil)
+}
+
 func TestOrdinaryNamesWaitForTheirLevel(t *testing.T) {
 	const tenant, name = "o'brien@example.com", "a b?"
 	job := func(j JobSpec) Op { return &Schedule{Jobs: []JobSpec{{Tenant: "acme", Key: "k"}, j}} }

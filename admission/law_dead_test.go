@@ -150,7 +150,7 @@ func (d *dead) walk(h *history, pool string, f DeadFilter, limit int, from DeadC
 		}
 		at.after = x.place
 		last := x.history[len(x.history)-1].Outcome
-		if (f.Tenant == "" || f.Tenant == x.tenant) && (f.Lane == "" || f.Lane == x.lane) &&
+		if (f.Tenant == "" || f.Tenant == x.tenant) && (f.Lane == "" || f.Lane == x.lane) && (f.Group == "" || f.Group == x.spec.Group) &&
 			strings.HasPrefix(x.key, f.KeyPrefix) && (f.Outcome == 0 || f.Outcome == last) {
 			found = append(found, x)
 		}

@@ -286,7 +286,8 @@ type JobState struct {
 	DueIn time.Duration
 	// Ahead counts the jobs ahead of this one in its route (a sub-queue; a tenant's routes take turns).
 	// RoutesAhead counts the routes whose turn comes first, up to 1000. Both are 0 if nothing in the job's queue
-	// is due, the queue is parked (see fair_park.go), the job waits for a retry, or its group is paused.
+	// is due, the job waits for a retry, or its group is paused. If its queue is parked (see fair_park.go), it has no
+	// turn, so Ahead counts only that queue and RoutesAhead is 0.
 	Ahead       int64
 	RoutesAhead int64
 	// WaitsFor is the key of the ordered job that must run first, or empty. If it is set, Ahead counts the ordered jobs
@@ -362,11 +363,17 @@ func (e *dueJob) need() need {
 // turnOf counts the jobs and routes ahead of a queued job within its flow.
 func (x *dueIndex) turnOf(e *dueJob) (jobs, routes int64) {
 	r := e.queue.route
-	if e.queue.row == nil || e.queue.paused() || e.queue.awaitsPause() || e.queue.parked() || e.delayed {
+	if e.queue.row == nil || e.queue.paused() || e.queue.awaitsPause() || e.delayed {
 		return 0, 0
 	}
+	aheadIn := func(q *queue) int64 {
+		return int64(x.queued.Count(x.queued.seek(q.front, q.start()), x.queued.seek(q.back, q.key(e.place()))))
+	}
+	if e.queue.parked() {
+		return aheadIn(e.queue), 0
+	}
 	for _, q := range r.ready[:min(len(r.ready), maxRoutesAhead)] {
-		jobs += int64(x.queued.Count(x.queued.seek(q.front, q.start()), x.queued.seek(q.back, q.key(e.place()))))
+		jobs += aheadIn(q)
 	}
 	for at := r.flow.ring.front; at != r && routes < maxRoutesAhead; at = at.next {
 		routes++

@@ -81,6 +81,8 @@ type ListedJob struct {
 	StoppedBy string
 	// Throttles counts the job's consecutive 429s.
 	Throttles int32
+	// Snoozed means that the job is queued by a snooze, and has neither failed nor been throttled since.
+	Snoozed bool
 }
 
 // DeadPlace is a cursor for ListDead. The zero value is the start.
@@ -203,6 +205,7 @@ func (e *dueJob) listed(origin Wall, permits collection.Tree[permitItem], parts 
 		LockKey: e.terms().lock, Keys: e.terms().keys, MaxHold: e.terms().maxHold, Ordered: e.terms().ordered,
 	}
 	_, row.GroupPaused = paused.Get(pausedGroup{e.flow().tenant, row.Group})
+	row.Snoozed = e.state == jobQueued && e.named() == namedBySnooze && e.asleep()
 	if row.Claimed {
 		ref := (&permitTable{live: permits, parts: parts}).claimOn(e)
 		row.ClaimedAt = origin + Wall(ref.permit.granted)

@@ -111,6 +111,8 @@ func (p *pool) laneRank(name string) int {
 // FinishedPage is the result of ListFinished.
 type FinishedPage struct {
 	Jobs []*FinishedJob
+	// Resume is the FinishedFilter.Before that continues a search by key prefix, or 0 if no scan was cut short.
+	Resume uint64
 	// Recorded means that the pool keeps finished jobs.
 	Recorded bool
 	// JobURL is the pool's template, or empty.
@@ -127,7 +129,7 @@ func (s *State) ListFinished(at Instant, pool string, f FinishedFilter, limit in
 	}
 	page := FinishedPage{Recorded: p.finished.Enabled(), JobURL: s.effectivePolicy(p).JobURL}
 	if page.Recorded {
-		page.Jobs = p.finished.List(f, limit, max(at, s.t))
+		page.Jobs, page.Resume = p.finished.List(f, limit, max(at, s.t))
 		if len(page.Jobs) == 0 && f.Tenant != "" && f.Key != "" {
 			page.Horizons = p.finished.Horizons(f.Tenant, max(at, s.t))
 		}

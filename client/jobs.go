@@ -3,7 +3,10 @@ package client
 import (
 	"context"
 	"iter"
+	"slices"
 
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
 	"google.golang.org/protobuf/proto"
 
 	admitv1 "github.com/admitd/admit/proto/admit/v1"
@@ -25,7 +28,11 @@ func (c *Client) ListDead(ctx context.Context, req *admitv1.ListDeadRequest) ite
 		next := proto.CloneOf(req)
 		next.PageToken = token
 		page, err := c.dueWork.ListDead(ctx, next)
-		return page.GetEntries(), page.GetNextPageToken(), err
+		entries := page.GetEntries()
+		if group := req.GetFilter().GetGroup(); group != "" { // an older node ignores this filter
+			entries = slices.DeleteFunc(entries, func(e *admitv1.Entry) bool { return e.GetGroup() != group })
+		}
+		return entries, page.GetNextPageToken(), err
 	})
 }
 
@@ -45,6 +52,44 @@ func (c *Client) CancelJobs(ctx context.Context, req *admitv1.CancelEntriesReque
 		req.PageToken = page.GetNextPageToken()
 		if err != nil || req.PageToken == "" {
 			return cancelled, err
+		}
+	}
+}
+
+// groupFilterLevel is the feature level from which every node knows DeadFilter.group. An older node would ignore it, and
+// redrive all of the tenant's dead letters.
+const groupFilterLevel = 11
+
+// RedriveGroup queues a group's dead letters again, and returns how many. It needs the operator role.
+//
+// It retries transient failures. The count omits the jobs of a call whose response was lost.
+func (c *Client) RedriveGroup(ctx context.Context, pool, tenant, group string) (redriven int64, err error) {
+	if tenant == "" || group == "" {
+		return 0, status.Error(codes.InvalidArgument, "RedriveGroup needs a tenant and a group")
+	}
+	filter := &admitv1.DeadFilter{Tenant: tenant, Group: group}
+	var first *admitv1.ListDeadResponse
+	err = c.retry(ctx, func(ctx context.Context) (err error) {
+		first, err = c.dueWork.ListDead(ctx, &admitv1.ListDeadRequest{Pool: pool, Filter: filter, PageSize: 1})
+		return err
+	})
+	if err != nil {
+		return 0, err
+	}
+	if first.GetFeatureLevel() < groupFilterLevel {
+		return 0, status.Errorf(codes.FailedPrecondition, "RedriveGroup needs feature level %d; finish the cluster's upgrade", groupFilterLevel)
+	}
+	req := &admitv1.RedriveRequest{Pool: pool, Filter: filter}
+	for {
+		var page *admitv1.RedriveResponse
+		err = c.retry(ctx, func(ctx context.Context) (err error) {
+			page, err = c.dueWork.Redrive(ctx, req)
+			return makeAbortedRetryable(err)
+		})
+		redriven += int64(page.GetRedriven())
+		req.PageToken = page.GetNextPageToken()
+		if err != nil || req.PageToken == "" {
+			return redriven, err
 		}
 	}
 }

@@ -104,6 +104,42 @@ func (f *fakeScheduler) CancelEntries(_ context.Context, r *admitv1.CancelEntrie
 	return &admitv1.CancelEntriesResponse{Cancelled: 250, NextPageToken: next[r.GetPageToken()]}, nil
 }
 
+// fakeDead has two pages of dead letters, and ignores the filter.
+type fakeDead struct {
+	admitv1.UnimplementedDueWorkServiceServer
+	level uint32
+}
+
+func (f *fakeDead) ListDead(context.Context, *admitv1.ListDeadRequest) (*admitv1.ListDeadResponse, error) {
+	return &admitv1.ListDeadResponse{FeatureLevel: f.level}, nil
+}
+
+func (f *fakeDead) Redrive(_ context.Context, r *admitv1.RedriveRequest) (*admitv1.RedriveResponse, error) {
+	return &admitv1.RedriveResponse{Redriven: 100, NextPageToken: map[string]string{"": "second"}[r.GetPageToken()]}, nil
+}
+
+func TestRedriveGroupNeedsNodesThatKnowGroups(t *testing.T) {
+	for level, want := range map[uint32]int64{0: 0, 10: 0, 11: 200} {
+		bubble.Test(t, func(t *testing.T) {
+			n := newNode()
+			admitv1.RegisterDueWorkServiceServer(n.server, &fakeDead{level: level})
+			n.start()
+			defer n.stop()
+			c := dialled(t, "passthrough:///fake", map[string]*fakeNode{"fake": n})
+			defer c.Close()
+
+			redriven, err := c.RedriveGroup(t.Context(), "email", "acme", "june")
+			if redriven != want || (err == nil) != (want > 0) {
+				t.Errorf("level %d: got %d, %v; want %d", level, redriven, err, want)
+			}
+			redriven, err = c.RedriveGroup(t.Context(), "email", "acme", "")
+			if redriven != 0 || err == nil {
+				t.Errorf("level %d, without a group: got %d, %v", level, redriven, err)
+			}
+		})
+	}
+}
+
 func TestCancelJobsRepeatsAPageWhoseOutcomeIsUnknown(t *testing.T) {
 	bubble.Test(t, func(t *testing.T) {
 		f, n := &fakeScheduler{errs: []error{nil, refusal(codes.Aborted, "OUTCOME_UNKNOWN", 0)}}, newNode()

@@ -73,6 +73,7 @@ func (s *dueWorkService) ListDead(ctx context.Context, in *admitv1.ListDeadReque
 	}
 	out := convert.WriteDead(image.Header().Index, l, rows)
 	out.Age, out.StopAtDeadLetter = old, image.StopsAtDeadLetter(l.Pool)
+	out.FeatureLevel = uint32(image.Header().FeatureLevel)
 	return out, nil
 }
 

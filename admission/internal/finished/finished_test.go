@@ -2,6 +2,7 @@ package finished
 
 import (
 	"cmp"
+	"fmt"
 	"slices"
 	"testing"
 	"time"
@@ -75,10 +76,39 @@ func TestEveryPageAgreesWithAPlainList(t *testing.T) {
 				Before: rapid.Uint64Range(0, uint64(step)+2).Draw(t, "before"),
 			}
 			limit := rapid.IntRange(1, 2*most).Draw(t, "limit")
-			got, want := log.List(f, limit, 0), plain.list(f, limit)
+			got, _ := log.List(f, limit, 0)
+			want := plain.list(f, limit)
 			if !slices.EqualFunc(got, want, func(a *Job, b Job) bool { return *a == b }) {
 				t.Fatalf("%+v: got %v, want %v", f, got, want)
 			}
 		}
 	})
+}
+
+func TestAPrefixSearchContinuesThroughEveryLane(t *testing.T) {
+	var log Log
+	log.Configure(policy.FinishedJobs{Enabled: true, MaxAge: time.Hour})
+	var want []string
+	for i := range 3 * scanLimit {
+		j := Job{Tenant: "a", Key: fmt.Sprint("other-", i), Lane: "bulk"}
+		if i%1000 == 0 {
+			j.Key, j.Lane = fmt.Sprint("match-", i), []string{"bulk", "otp"}[i/1000%2]
+			want = slices.Insert(want, 0, j.Key)
+		}
+		log.Add(j)
+	}
+	for _, tenant := range []string{"", "a"} {
+		var got []string
+		calls := 0
+		for f := (Filter{Tenant: tenant, KeyPrefix: "match-"}); calls == 0 || f.Before != 0; calls++ {
+			var jobs []*Job
+			jobs, f.Before = log.List(f, 100, 0)
+			for _, j := range jobs {
+				got = append(got, j.Key)
+			}
+		}
+		if !slices.Equal(got, want) || calls != 3 {
+			t.Errorf("tenant %q: %d calls found %v, want 3 calls and %v", tenant, calls, got, want)
+		}
+	}
 }

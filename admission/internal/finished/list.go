@@ -11,48 +11,66 @@ import (
 
 // Filter selects records. Its zero fields select all.
 type Filter struct {
-	Tenant, Key string
+	Tenant, Key, KeyPrefix string
 	// Before is the Seq of the last record of the previous page.
 	Before uint64
 }
 
-// List returns up to limit records, newest first. It unpacks only those.
-func (l *Log) List(f Filter, limit int, now logtime.Instant) (jobs []*Job) {
-	before, newest := cmp.Or(f.Before, math.MaxUint64), page{limit: limit}
+// scanLimit bounds the records of one lane that a List examines. No index is sorted by key, so a prefix needs a scan.
+const scanLimit = 10_000
+
+// List returns up to limit records, newest first. It unpacks only those. If it stopped at scanLimit, resume is the
+// Filter.Before that continues the scan, and otherwise 0.
+func (l *Log) List(f Filter, limit int, now logtime.Instant) (jobs []*Job, resume uint64) {
+	f.Before = cmp.Or(f.Before, math.MaxUint64)
+	newest := page{limit: limit}
 	if f.Key != "" {
 		for ref := range l.ofKey(f.Key, f.Tenant) {
-			if seq := l.record(ref).seq(); seq < before && !l.tooOld(ref, now) {
-				newest.offer(seq, ref)
+			if r := l.record(ref); r.seq() < f.Before && !l.tooOld(ref, now) && r.keyBegins(f.KeyPrefix) {
+				newest.offer(r.seq(), ref)
 			}
 		}
 	} else {
 		for _, in := range l.lanes {
-			l.offerLane(&newest, in, f.Tenant, before, now)
+			resume = max(resume, l.offerLane(&newest, in, f, now))
 		}
 	}
 	newest.cut()
 	for _, found := range newest.items {
+		if found.seq < resume { // another lane may have a newer match that was not examined
+			break
+		}
 		j, _ := l.unpack(found.ref)
 		jobs = append(jobs, &j)
 	}
-	return jobs
+	return jobs, resume
 }
 
-// offerLane offers a whole page of a lane's records, because any one lane may have all the newest.
-func (l *Log) offerLane(to *page, in *lane, tenant string, before uint64, now logtime.Instant) {
-	x, key, number := &in.all, l.withSeq(before), l.tenants.Number(tenant)
-	if tenant != "" {
-		x, key = &in.byTenant, l.withTenant(number, before)
+// offerLane offers a whole page of a lane's records, because any one lane may have all the newest. If it stops at
+// scanLimit, it returns the Seq of the last record that it examined.
+func (l *Log) offerLane(to *page, in *lane, f Filter, now logtime.Instant) (stoppedAt uint64) {
+	x, key, number := &in.all, l.withSeq(f.Before), l.tenants.Number(f.Tenant)
+	if f.Tenant != "" {
+		x, key = &in.byTenant, l.withTenant(number, f.Before)
 	}
 	end, _ := x.seek(key)
-	offered := 0
+	offered, skipped := 0, 0
 	for ref := range x.Before(end) {
-		if offered == to.limit || l.tooOld(ref, now) || tenant != "" && l.record(ref).tenant() != number {
-			return
+		r := l.record(ref)
+		if offered == to.limit || l.tooOld(ref, now) || f.Tenant != "" && r.tenant() != number {
+			break
 		}
-		to.offer(l.record(ref).seq(), ref)
-		offered++
+		if r.keyBegins(f.KeyPrefix) {
+			to.offer(r.seq(), ref)
+			offered++
+		} else {
+			skipped++
+		}
+		if skipped > 0 && offered+skipped >= scanLimit {
+			return r.seq()
+		}
 	}
+	return 0
 }
 
 // Horizon says how far back a tenant's records go in one lane.

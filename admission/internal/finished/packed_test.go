@@ -71,9 +71,10 @@ func TestALargeLogAgreesWithAPlainList(t *testing.T) {
 		}
 		for range 100 {
 			j := randomJob(r)
-			f := Filter{[]string{"", j.Tenant}[r.IntN(2)], []string{"", j.Key}[r.IntN(2)], r.Uint64N(2) * r.Uint64N(plain[0].Seq)}
+			f := Filter{[]string{"", j.Tenant}[r.IntN(2)], []string{"", j.Key}[r.IntN(2)], "", r.Uint64N(2) * r.Uint64N(plain[0].Seq)}
 			limit := 1 + r.IntN([]int{3, 2 * most}[r.IntN(2)])
-			if !slices.EqualFunc(log.List(f, limit, 0), plain.list(f, limit), func(a *Job, b Job) bool { return *a == b }) {
+			got, _ := log.List(f, limit, 0)
+			if !slices.EqualFunc(got, plain.list(f, limit), func(a *Job, b Job) bool { return *a == b }) {
 				t.Fatalf("round %d: the page of %d for %+v differs", round, limit, f)
 			}
 		}
@@ -107,7 +108,7 @@ func TestKeysWithOneHashStayApart(t *testing.T) {
 	}
 	for _, key := range keys {
 		for _, tenant := range []string{"", "a"} {
-			if found := l.List(Filter{Tenant: tenant, Key: key}, 9, 0); len(found) != 1 || found[0].Key != key {
+			if found, _ := l.List(Filter{Tenant: tenant, Key: key}, 9, 0); len(found) != 1 || found[0].Key != key {
 				t.Errorf("%q of tenant %q: found %v", key, tenant, found)
 			}
 		}

@@ -93,6 +93,11 @@ func (r record) hasKey(key string) bool {
 	return string(its) == key
 }
 
+func (r record) keyBegins(prefix string) bool {
+	its, _, _ := r.name()
+	return len(its) >= len(prefix) && string(its[:len(prefix)]) == prefix
+}
+
 func (r record) tenant() uint32 {
 	_, tenant, _ := r.name()
 	return tenant

@@ -166,6 +166,9 @@ func (g *Generator) purge() *admission.PurgeDead {
 	if g.oneIn(6, "one lane") {
 		op.Filter.Lane = g.lane(op.Pool)
 	}
+	if g.s.FeatureLevel() >= admission.Level11 {
+		op.Filter.Group = rarely(g, 5, "group", Groups...)
+	}
 	if len(g.cursors) > 0 && g.oneIn(2, "continues") {
 		op.From = recent(g, "cursor", 3, g.cursors)
 	}

@@ -158,7 +158,7 @@ func (n *naive) meant(
 // selects says whether a filter selects a dead entry.
 func selects(f admission.DeadFilter, e *naiveEntry) bool {
 	return (f.Tenant == "" || f.Tenant == e.tenant) && (f.Lane == "" || f.Lane == e.lane) &&
-		strings.HasPrefix(e.spec.Key, f.KeyPrefix) &&
+		strings.HasPrefix(e.spec.Key, f.KeyPrefix) && (f.Group == "" || f.Group == e.spec.Group) &&
 		(f.Outcome == 0 || f.Outcome == e.history[len(e.history)-1].Outcome) &&
 		(f.FailureCode == "" || f.FailureCode == e.history[len(e.history)-1].FailureCode)
 }

@@ -115,6 +115,7 @@ func (p *naivePool) listed(entries []*naiveEntry, origin admission.Wall) (list [
 			History: e.history, DiedAt: e.diedAt, Dedupe: e.spec.Dedupe, RerunPending: e.rerun != nil,
 			Cost: e.spec.Cost, Costs: e.spec.Costs, Deadline: e.deadline(), MaxHold: e.spec.MaxHold,
 			GroupPaused: p.groupPaused(e.tenant, e.spec.Group), Throttles: int32(e.throttled),
+			Snoozed: e.queued() && e.namedBy == admission.OutcomeSnoozed && e.sleeps(),
 		}
 		if e.claim != nil {
 			row.Fence, row.WorkerID = e.claim.fence, e.claim.worker

@@ -4,6 +4,8 @@ import pytest
 from programs import TESTS
 
 import admit
+from admit import _job_sets
+from admit.v1.due_work_service_pb2 import ListDeadRequest, ListDeadResponse
 
 
 @pytest.fixture
@@ -44,6 +46,30 @@ def test_lists_and_cancels_through_all_pages(client):
     assert [job.tenant for job in client.list_jobs("jobs")] == ["globex"]
 
 
+def test_redrives_one_group_through_all_pages(client):
+    schedule(client, "june", 101)
+    schedule(client, "july", 1)
+    schedule(client, "june", 1, tenant="globex")
+    for _ in range(103):
+        with pytest.raises(admit.Dead), client.claim("jobs", 30):
+            raise admit.Dead
+    with pytest.raises(ValueError, match="group"):
+        client.redrive_group("jobs", "acme", "")
+    assert client.redrive_group("jobs", "acme", "june") == 101
+    dead = {(job.tenant, job.key) for job in client.list_jobs("jobs", state="DEAD")}
+    assert dead == {("acme", "july/0"), ("globex", "june/0")}
+
+
+def test_no_group_is_redriven_on_an_older_node():
+    class OlderNode:
+        async def call(self, request, **_):
+            assert isinstance(request, ListDeadRequest)
+            return ListDeadResponse(), None
+
+    with pytest.raises(admit.RpcError, match="needs feature level 11"):
+        asyncio.run(_job_sets.redrive(OlderNode(), "jobs", "acme", "june"))
+
+
 def test_a_missing_filter_cancels_nothing(client):
     schedule(client, "june", 1)
     for filters, error in (({"group": ""}, ValueError), ({"group": None}, TypeError), ({"grup": "x"}, TypeError)):
@@ -65,6 +91,7 @@ def test_async_client(node, client):
             assert await aio.group("jobs", "acme", "june") == admit.Group(2, 0, 0, True)
             assert [job.key async for job in aio.list_jobs("jobs", group="june")] == ["june/0", "june/1"]
             assert await aio.cancel_jobs("jobs", group="june") == 2
+            assert await aio.redrive_group("jobs", "acme", "june") == 0
             await aio.resume_group("jobs", "acme", "june")
             assert await aio.group("jobs", "acme", "june") == admit.Group(0, 0, 0, False)
 

@@ -12,7 +12,9 @@ import { Refusals } from './gate/refusals';
 import { Stacked } from './gate/stacked';
 import type { Group, PublishResult, ScheduleResult, UsageRow } from './generated';
 import { type CancelResult, getJob, type Job, type JobId, redrive, runNow, unschedule, waitForJob } from './job';
-import { cancelJobs, type CancelJobsOptions, getGroup, type GroupId, type ListedJob, listJobs, type ListJobsOptions, switchGroup } from './job-sets';
+import {
+  cancelJobs, type CancelJobsOptions, getGroup, type GroupId, type ListedJob, listJobs, type ListJobsOptions, redriveGroup, switchGroup,
+} from './job-sets';
 import { deleteTenant, type DeleteTenantOptions, type TenantData } from './delete-tenant';
 import { Keeper } from './keeper';
 import { type Grant, leaseOf, type Permit, stopCause } from './lease';
@@ -156,6 +158,11 @@ export class Client {
   /** Undoes `pauseGroup`. Needs the operator role. */
   resumeGroup(pool: string, id: WithTenantId<GroupId>): Promise<void> {
     return switchGroup(this.keeper.cluster, 'Resume', pool, withTenantName<GroupId>(id));
+  }
+
+  /** Queues a group's dead letters again, and returns how many. Needs the operator role. */
+  redriveGroup(pool: string, id: WithTenantId<GroupId>): Promise<number> {
+    return redriveGroup(this.keeper.cluster, pool, withTenantName<GroupId>(id));
   }
 
   /** Returns a tenant's plan and limits, and what is left of them. It takes no tokens. */

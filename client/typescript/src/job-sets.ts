@@ -57,10 +57,11 @@ export async function* listJobs(cluster: Cluster, pool: string, options: ListJob
   const { state, group, ...filter } = checkFilter(pool, options, { lane: name, failureCode: name, state: listedState });
   const request = { pool, pageSize: 1000, pageToken: '' };
   do {
-    const [page] = state === 'DEAD' // DeadFilter has no group
-      ? await cluster.call('ListDead', { ...request, filter: filter as DeadFilter }, { attemptMs: PAGE_MS })
+    const [page] = state === 'DEAD'
+      ? await cluster.call('ListDead', { ...request, filter: { ...filter, group } as Partial<DeadFilter> as DeadFilter }, { attemptMs: PAGE_MS })
       : await cluster.call('ListEntries', { ...request, ...filter, group, state: state === 'RUNNING' ? 'CLAIMED' : state }, { attemptMs: PAGE_MS });
     for (const entry of page.entries) {
+      // An older node ignores DeadFilter.group.
       if (!group || entry.group === group) yield { ...fromEntry(entry), tenant: entry.tenant, key: entry.key, keys: entry.keys };
     }
     request.pageToken = page.nextPageToken;
@@ -87,6 +88,27 @@ export async function getGroup(cluster: Cluster, pool: string, id: GroupId): Pro
   checkGroup(pool, id);
   const [{ groups }] = await cluster.call('ListGroups', { pool, ...id });
   return groups[0];
+}
+
+/** Below this feature level, a node may ignore DeadFilter.group and redrive all of the tenant's dead letters. */
+const GROUP_FILTER_LEVEL = 11;
+
+export async function redriveGroup(cluster: Cluster, pool: string, id: GroupId): Promise<number> {
+  checkGroup(pool, id);
+  const filter = id as Partial<DeadFilter> as DeadFilter;
+  const [{ featureLevel = 0 }] = await cluster.call('ListDead', { pool, filter, pageSize: 1 }, { attemptMs: PAGE_MS });
+  if (featureLevel < GROUP_FILTER_LEVEL) {
+    const error = new RpcError('FAILED_PRECONDITION', `redriveGroup needs feature level ${GROUP_FILTER_LEVEL}; finish the cluster's upgrade`);
+    error.reason = 'UPGRADE_REQUIRED';
+    throw error;
+  }
+  let [redriven, pageToken] = [0, ''];
+  do {
+    const [page] = await cluster.call('Redrive', { pool, filter, pageToken });
+    redriven += page.redriven;
+    pageToken = page.nextPageToken;
+  } while (pageToken);
+  return redriven;
 }
 
 export async function switchGroup(cluster: Cluster, method: 'Pause' | 'Resume', pool: string, group: GroupId): Promise<void> {

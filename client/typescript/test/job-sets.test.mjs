@@ -36,6 +36,20 @@ test('lists and cancels through all pages', async () => {
   assert.deepEqual(await keys({ group: 'may' }), ['may/0']);
 });
 
+test('redrives one group through all pages', async () => {
+  const tenant = 'bounce', stop = new AbortController();
+  await schedule(tenant, 'march', 101);
+  await schedule(tenant, 'other', 1);
+  let died = 0;
+  await client.work('jobs', () => {
+    if (++died === 102) stop.abort();
+    throw new Dead();
+  }, { tenant, concurrency: 1, signal: stop.signal });
+  await assert.rejects(client.redriveGroup('jobs', { tenant, group: '' }), { name: 'TypeError' });
+  assert.equal(await client.redriveGroup('jobs', { tenant, group: 'march' }), 101);
+  assert.deepEqual(await keys({ tenant, state: 'DEAD' }), ['other/0']);
+});
+
 test('a missing filter cancels nothing', async () => {
   await schedule('careful', 'april', 1);
   for (const slip of [{ group: '' }, { group: undefined }, { grup: 'x' }]) {

@@ -1306,7 +1306,10 @@ type DeadFilter struct {
 	// Filter by the last attempt's failure_code. Empty means all.
 	FailureCode string `protobuf:"bytes,5,opt,name=failure_code,json=failureCode,proto3" json:"failure_code,omitempty"`
 	// Match key_prefix as the whole key.
-	ExactKey      bool `protobuf:"varint,6,opt,name=exact_key,json=exactKey,proto3" json:"exact_key,omitempty"`
+	ExactKey bool `protobuf:"varint,6,opt,name=exact_key,json=exactKey,proto3" json:"exact_key,omitempty"`
+	// Filter by group. Empty means all. Redrive and PurgeDead need feature level 11. A node of
+	// an older release ignores this field, so check ListDeadResponse.feature_level first.
+	Group         string `protobuf:"bytes,7,opt,name=group,proto3" json:"group,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1381,6 +1384,13 @@ func (x *DeadFilter) GetExactKey() bool {
 		return x.ExactKey
 	}
 	return false
+}
+
+func (x *DeadFilter) GetGroup() string {
+	if x != nil {
+		return x.Group
+	}
+	return ""
 }
 
 // ListDeadRequest selects dead jobs.
@@ -1481,8 +1491,10 @@ type ListDeadResponse struct {
 	Age *durationpb.Duration `protobuf:"bytes,4,opt,name=age,proto3" json:"age,omitempty"`
 	// The pool has stop_at_dead_letter: ordered jobs wait behind its dead letters.
 	StopAtDeadLetter bool `protobuf:"varint,5,opt,name=stop_at_dead_letter,json=stopAtDeadLetter,proto3" json:"stop_at_dead_letter,omitempty"`
-	unknownFields    protoimpl.UnknownFields
-	sizeCache        protoimpl.SizeCache
+	// The cluster's feature level. From 11, every node knows DeadFilter.group. An older node returns 0.
+	FeatureLevel  uint32 `protobuf:"varint,6,opt,name=feature_level,json=featureLevel,proto3" json:"feature_level,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
 }
 
 func (x *ListDeadResponse) Reset() {
@@ -1548,6 +1560,13 @@ func (x *ListDeadResponse) GetStopAtDeadLetter() bool {
 		return x.StopAtDeadLetter
 	}
 	return false
+}
+
+func (x *ListDeadResponse) GetFeatureLevel() uint32 {
+	if x != nil {
+		return x.FeatureLevel
+	}
+	return 0
 }
 
 // RedriveRequest selects dead jobs to requeue.
@@ -2652,7 +2671,7 @@ const file_admit_v1_due_work_service_proto_rawDesc = "" +
 	"\x10GetEntryResponse\x12%\n" +
 	"\x05entry\x18\x01 \x01(\v2\x0f.admit.v1.EntryR\x05entry\x12\x1b\n" +
 	"\tlog_index\x18\x02 \x01(\x04R\blogIndex\x12+\n" +
-	"\x03age\x18\x03 \x01(\v2\x19.google.protobuf.DurationR\x03age\"\xc4\x01\n" +
+	"\x03age\x18\x03 \x01(\v2\x19.google.protobuf.DurationR\x03age\"\xda\x01\n" +
 	"\n" +
 	"DeadFilter\x12\x16\n" +
 	"\x06tenant\x18\x01 \x01(\tR\x06tenant\x12\x12\n" +
@@ -2661,20 +2680,22 @@ const file_admit_v1_due_work_service_proto_rawDesc = "" +
 	"key_prefix\x18\x03 \x01(\tR\tkeyPrefix\x12+\n" +
 	"\aoutcome\x18\x04 \x01(\x0e2\x11.admit.v1.OutcomeR\aoutcome\x12!\n" +
 	"\ffailure_code\x18\x05 \x01(\tR\vfailureCode\x12\x1b\n" +
-	"\texact_key\x18\x06 \x01(\bR\bexactKey\"\xa5\x01\n" +
+	"\texact_key\x18\x06 \x01(\bR\bexactKey\x12\x14\n" +
+	"\x05group\x18\a \x01(\tR\x05group\"\xa5\x01\n" +
 	"\x0fListDeadRequest\x12\x12\n" +
 	"\x04pool\x18\x01 \x01(\tR\x04pool\x12,\n" +
 	"\x06filter\x18\x02 \x01(\v2\x14.admit.v1.DeadFilterR\x06filter\x12\x1b\n" +
 	"\tpage_size\x18\x03 \x01(\x05R\bpageSize\x12\x1d\n" +
 	"\n" +
 	"page_token\x18\x04 \x01(\tR\tpageToken\x12\x14\n" +
-	"\x05stale\x18\x05 \x01(\bR\x05stale\"\xde\x01\n" +
+	"\x05stale\x18\x05 \x01(\bR\x05stale\"\x83\x02\n" +
 	"\x10ListDeadResponse\x12)\n" +
 	"\aentries\x18\x01 \x03(\v2\x0f.admit.v1.EntryR\aentries\x12&\n" +
 	"\x0fnext_page_token\x18\x02 \x01(\tR\rnextPageToken\x12\x1b\n" +
 	"\tlog_index\x18\x03 \x01(\x04R\blogIndex\x12+\n" +
 	"\x03age\x18\x04 \x01(\v2\x19.google.protobuf.DurationR\x03age\x12-\n" +
-	"\x13stop_at_dead_letter\x18\x05 \x01(\bR\x10stopAtDeadLetter\"\xa6\x01\n" +
+	"\x13stop_at_dead_letter\x18\x05 \x01(\bR\x10stopAtDeadLetter\x12#\n" +
+	"\rfeature_level\x18\x06 \x01(\rR\ffeatureLevel\"\xa6\x01\n" +
 	"\x0eRedriveRequest\x12\x12\n" +
 	"\x04pool\x18\x01 \x01(\tR\x04pool\x12,\n" +
 	"\x06filter\x18\x02 \x01(\v2\x14.admit.v1.DeadFilterR\x06filter\x12\x14\n" +

@@ -718,7 +718,9 @@ type Entry struct {
 	// The key of the dead letter that blocks this ordered job, or empty.
 	StoppedBy string `protobuf:"bytes,32,opt,name=stopped_by,json=stoppedBy,proto3" json:"stopped_by,omitempty"`
 	// Its 429s in a row. They use no attempt.
-	Throttles     int32 `protobuf:"varint,33,opt,name=throttles,proto3" json:"throttles,omitempty"`
+	Throttles int32 `protobuf:"varint,33,opt,name=throttles,proto3" json:"throttles,omitempty"`
+	// The job is queued because its handler snoozed it, and has neither failed nor been throttled since.
+	Snoozed       bool `protobuf:"varint,34,opt,name=snoozed,proto3" json:"snoozed,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -995,6 +997,13 @@ func (x *Entry) GetThrottles() int32 {
 	return 0
 }
 
+func (x *Entry) GetSnoozed() bool {
+	if x != nil {
+		return x.Snoozed
+	}
+	return false
+}
+
 type isEntry_Recurrence interface {
 	isEntry_Recurrence()
 }
@@ -1221,7 +1230,7 @@ const file_admit_v1_entry_proto_rawDesc = "" +
 	"\n" +
 	"CostsEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
-	"\x05value\x18\x02 \x01(\x03R\x05value:\x028\x01\"\xb2\n" +
+	"\x05value\x18\x02 \x01(\x03R\x05value:\x028\x01\"\xcc\n" +
 	"\n" +
 	"\x05Entry\x12\x16\n" +
 	"\x06tenant\x18\x01 \x01(\tR\x06tenant\x12\x10\n" +
@@ -1264,7 +1273,8 @@ const file_admit_v1_entry_proto_rawDesc = "" +
 	"successors\x12\x1d\n" +
 	"\n" +
 	"stopped_by\x18  \x01(\tR\tstoppedBy\x12\x1c\n" +
-	"\tthrottles\x18! \x01(\x05R\tthrottles\x1a8\n" +
+	"\tthrottles\x18! \x01(\x05R\tthrottles\x12\x18\n" +
+	"\asnoozed\x18\" \x01(\bR\asnoozed\x1a8\n" +
 	"\n" +
 	"CostsEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +

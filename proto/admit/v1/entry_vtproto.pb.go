@@ -543,6 +543,18 @@ func (m *Entry) MarshalToSizedBufferVT(dAtA []byte) (int, error) {
 		}
 		i -= size
 	}
+	if m.Snoozed {
+		i--
+		if m.Snoozed {
+			dAtA[i] = 1
+		} else {
+			dAtA[i] = 0
+		}
+		i--
+		dAtA[i] = 0x2
+		i--
+		dAtA[i] = 0x90
+	}
 	if m.Throttles != 0 {
 		i = protohelpers.EncodeVarint(dAtA, i, uint64(m.Throttles))
 		i--
@@ -1352,6 +1364,9 @@ func (m *Entry) SizeVT() (n int) {
 	}
 	if m.Throttles != 0 {
 		n += 2 + protohelpers.SizeOfVarint(uint64(m.Throttles))
+	}
+	if m.Snoozed {
+		n += 3
 	}
 	n += len(m.unknownFields)
 	return n
@@ -3941,6 +3956,26 @@ func (m *Entry) unmarshalVTDepth(dAtA []byte, dEpTh int) error {
 					break
 				}
 			}
+		case 34:
+			if wireType != 0 {
+				return fmt.Errorf("proto: wrong wireType = %d for field Snoozed", wireType)
+			}
+			var v int
+			for shift := uint(0); ; shift += 7 {
+				if shift >= 64 {
+					return protohelpers.ErrIntOverflow
+				}
+				if iNdEx >= l {
+					return io.ErrUnexpectedEOF
+				}
+				b := dAtA[iNdEx]
+				iNdEx++
+				v |= int(b&0x7F) << shift
+				if b < 0x80 {
+					break
+				}
+			}
+			m.Snoozed = bool(v != 0)
 		default:
 			iNdEx = preIndex
 			skippy, err := protohelpers.Skip(dAtA[iNdEx:])

@@ -94,7 +94,10 @@ type ListFinishedRequest struct {
 	// The previous next_page_token, or empty to start.
 	PageToken string `protobuf:"bytes,5,opt,name=page_token,json=pageToken,proto3" json:"page_token,omitempty"`
 	// Read local state without contacting the leader.
-	Stale         bool `protobuf:"varint,6,opt,name=stale,proto3" json:"stale,omitempty"`
+	Stale bool `protobuf:"varint,6,opt,name=stale,proto3" json:"stale,omitempty"`
+	// Filter by key prefix, in the same format as a key. Empty means all. A call examines at most 10,000
+	// records in each lane, so a page can be short or empty and still have a next_page_token.
+	KeyPrefix     string `protobuf:"bytes,7,opt,name=key_prefix,json=keyPrefix,proto3" json:"key_prefix,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -169,6 +172,13 @@ func (x *ListFinishedRequest) GetStale() bool {
 		return x.Stale
 	}
 	return false
+}
+
+func (x *ListFinishedRequest) GetKeyPrefix() string {
+	if x != nil {
+		return x.KeyPrefix
+	}
+	return ""
 }
 
 // ListFinishedResponse is one page of finished jobs.
@@ -496,7 +506,7 @@ var File_admit_v1_finished_proto protoreflect.FileDescriptor
 
 const file_admit_v1_finished_proto_rawDesc = "" +
 	"\n" +
-	"\x17admit/v1/finished.proto\x12\badmit.v1\x1a\x1egoogle/protobuf/duration.proto\x1a\x1fgoogle/protobuf/timestamp.proto\"\xa5\x01\n" +
+	"\x17admit/v1/finished.proto\x12\badmit.v1\x1a\x1egoogle/protobuf/duration.proto\x1a\x1fgoogle/protobuf/timestamp.proto\"\xc4\x01\n" +
 	"\x13ListFinishedRequest\x12\x12\n" +
 	"\x04pool\x18\x01 \x01(\tR\x04pool\x12\x16\n" +
 	"\x06tenant\x18\x02 \x01(\tR\x06tenant\x12\x10\n" +
@@ -504,7 +514,9 @@ const file_admit_v1_finished_proto_rawDesc = "" +
 	"\tpage_size\x18\x04 \x01(\x05R\bpageSize\x12\x1d\n" +
 	"\n" +
 	"page_token\x18\x05 \x01(\tR\tpageToken\x12\x14\n" +
-	"\x05stale\x18\x06 \x01(\bR\x05stale\"\x96\x02\n" +
+	"\x05stale\x18\x06 \x01(\bR\x05stale\x12\x1d\n" +
+	"\n" +
+	"key_prefix\x18\a \x01(\tR\tkeyPrefix\"\x96\x02\n" +
 	"\x14ListFinishedResponse\x12)\n" +
 	"\x04jobs\x18\x01 \x03(\v2\x15.admit.v1.FinishedJobR\x04jobs\x12&\n" +
 	"\x0fnext_page_token\x18\x02 \x01(\tR\rnextPageToken\x12\x1a\n" +

@@ -39,9 +39,9 @@ func everyOp() []admission.Op {
 		case *admission.NextDue:
 			op.MaxHold, op.Categories = time.Hour, []string{"export"}
 		case *admission.Redrive:
-			op.Filter.FailureCode, op.Filter.ExactKey = "Timeout", true
+			op.Filter.FailureCode, op.Filter.ExactKey, op.Filter.Group = "Timeout", true, "g"
 		case *admission.PurgeDead:
-			op.Filter.FailureCode, op.Filter.ExactKey = "Timeout", true
+			op.Filter.FailureCode, op.Filter.ExactKey, op.Filter.Group = "Timeout", true, "g"
 		case *admission.Acquire:
 			op.ReleaseOptional, op.RatePercent, op.CostIfLost, op.CostsIfLost, op.Prepaid = true, 150, 2, "in=1,", "b=1,"
 			op.Costs, op.Keys, op.MaxHold = "in=3,", "user=2:u7,", time.Hour

@@ -20,7 +20,11 @@ type FinishedListing struct {
 }
 
 func (l *FinishedListing) scope() []byte {
-	return []byte(l.Pool + "\x00" + l.Filter.Tenant + "\x00" + l.Filter.Key)
+	scope := l.Pool + "\x00" + l.Filter.Tenant + "\x00" + l.Filter.Key
+	if l.Filter.KeyPrefix != "" { // only if set, so that older page tokens stay valid
+		scope += "\x00" + l.Filter.KeyPrefix
+	}
+	return []byte(scope)
 }
 
 // ReadListFinished checks the request.
@@ -31,6 +35,7 @@ func ReadListFinished(in *admitv1.ListFinishedRequest) (FinishedListing, error) 
 		Filter: admission.FinishedFilter{Tenant: c.optional(c.tenant, "tenant", in.GetTenant()), Key: c.optional(c.jobKey, "key", in.GetKey())},
 		Size:   c.orDefault("page_size", in.GetPageSize(), MaxItems, defaultPage),
 	}
+	l.Filter.KeyPrefix = c.optional(c.jobKey, "key_prefix", in.GetKeyPrefix())
 	if key, ok := openPage(finishedKind, l.scope(), in.GetPageToken()); ok && len(key) == 8 {
 		l.Filter.Before = binary.BigEndian.Uint64(key)
 	} else if in.GetPageToken() != "" {
@@ -56,8 +61,10 @@ func WriteFinished(l FinishedListing, page admission.FinishedPage) *admitv1.List
 		out.Horizons = append(out.Horizons, &admitv1.RecordHorizon{Lane: h.Lane, Since: writeWall(h.Since)})
 	}
 	if len(page.Jobs) > l.Size {
-		page.Jobs = page.Jobs[:l.Size]
-		out.NextPageToken = sealPage(finishedKind, l.scope(), binary.BigEndian.AppendUint64(nil, page.Jobs[l.Size-1].Seq))
+		page.Jobs, page.Resume = page.Jobs[:l.Size], page.Jobs[l.Size-1].Seq
+	}
+	if page.Resume != 0 {
+		out.NextPageToken = sealPage(finishedKind, l.scope(), binary.BigEndian.AppendUint64(nil, page.Resume))
 	}
 	for _, j := range page.Jobs {
 		job := &admitv1.FinishedJob{

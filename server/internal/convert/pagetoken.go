@@ -188,7 +188,11 @@ func entryScope(f admission.ListFilter) []byte {
 
 func deadScope(pool string, f admission.DeadFilter) []byte {
 	scope := []byte(pool + "\x00" + f.Tenant + "\x00" + f.Lane + "\x00" + f.KeyPrefix + "\x00")
-	return appendExact(append(append(scope, byte(f.Outcome)), f.FailureCode...), f.ExactKey)
+	scope = append(append(scope, byte(f.Outcome)), f.FailureCode...)
+	if f.Group != "" { // only if set, so that older page tokens stay valid
+		scope = append(scope, "\x02"+f.Group...)
+	}
+	return appendExact(scope, f.ExactKey)
 }
 
 func appendExact(scope []byte, exact bool) []byte {

@@ -57,6 +57,7 @@ func (c Checker) deadFilter(in *admitv1.DeadFilter) admission.DeadFilter {
 	f := admission.DeadFilter{
 		Tenant:    c.optional(c.tenant, "filter.tenant", in.GetTenant()),
 		Lane:      c.optional(c.name, "filter.lane", in.GetLane()),
+		Group:     c.optional(c.label, "filter.group", in.GetGroup()),
 		KeyPrefix: c.optional(c.jobKey, "filter.key_prefix", in.GetKeyPrefix()),
 
 		FailureCode: c.optional(c.code, "filter.failure_code", in.GetFailureCode()),

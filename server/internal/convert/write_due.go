@@ -79,6 +79,7 @@ func WriteEntry(e admission.ListedJob) *admitv1.Entry {
 		Attempts:     e.Attempts,
 		MaxAttempts:  e.MaxAttempts,
 		Throttles:    e.Throttles,
+		Snoozed:      e.Snoozed,
 		Dedupe:       e.Dedupe,
 		RerunPending: e.RerunPending,
 		Cost:         e.Cost,

@@ -142,6 +142,10 @@ class AsyncClient(BaseClient):
         """Undo `pause_group`. Needs the operator role."""
         await _job_sets.set_paused(self._connection.aio.rpc, pool, tenant, group, False)
 
+    async def redrive_group(self, pool: str, tenant: str, group: str) -> int:
+        """Queue a group's dead letters again, and return how many. Needs the operator role."""
+        return await _job_sets.redrive(self._connection.aio.rpc, pool, tenant, group)
+
     async def quota(self, pool: str, tenant: TenantId) -> _quota.Quota:
         """Return a tenant's plan and limits, and what is left of them. It takes no tokens."""
         return await _quota.get(self._connection.aio.rpc, pool, tenant)

@@ -122,6 +122,10 @@ class Client(BaseClient):
         """Undo `pause_group`. Needs the operator role."""
         run_blocking(_job_sets.set_paused(self._connection.blocking.rpc, pool, tenant, group, False))
 
+    def redrive_group(self, pool: str, tenant: str, group: str) -> int:
+        """Queue a group's dead letters again, and return how many. Needs the operator role."""
+        return run_blocking(_job_sets.redrive(self._connection.blocking.rpc, pool, tenant, group))
+
     def quota(self, pool: str, tenant: TenantId) -> _quota.Quota:
         """Return a tenant's plan and limits, and what is left of them. It takes no tokens."""
         return run_blocking(_quota.get(self._connection.blocking.rpc, pool, tenant))

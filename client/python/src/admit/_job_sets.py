@@ -15,6 +15,7 @@ ListedState = Literal["QUEUED", "RUNNING", "DEAD"]
 
 _PAGE_SIZE = 1000
 _PAGE_TIMEOUT = 30.0  # a page may wait for other lists, and scan the pool
+_GROUP_FILTER_LEVEL = 11  # below it, a node may ignore DeadFilter.group and redrive all of the tenant's dead letters
 _STATES = {None: None, "QUEUED": entry_pb2.ENTRY_STATE_QUEUED, "RUNNING": entry_pb2.ENTRY_STATE_CLAIMED}
 
 
@@ -59,9 +60,8 @@ class Listing:
         _check_filters(ListFilter, pool, filters)
         self.more, self._group = True, filters.get("group")
         self._request: pb.ListDeadRequest | pb.ListEntriesRequest
-        if state == "DEAD":  # DeadFilter has no group
-            only = pb.DeadFilter(**{name: value for name, value in filters.items() if name != "group"})
-            self._request = pb.ListDeadRequest(pool=pool, filter=only, page_size=_PAGE_SIZE)
+        if state == "DEAD":
+            self._request = pb.ListDeadRequest(pool=pool, filter=pb.DeadFilter(**filters), page_size=_PAGE_SIZE)
         elif state in _STATES:
             self._request = pb.ListEntriesRequest(pool=pool, state=_STATES[state], page_size=_PAGE_SIZE, **filters)
         else:
@@ -70,6 +70,7 @@ class Listing:
     async def next_page(self, rpc: Rpc) -> list[ListedJob]:
         page, _ = await rpc.call(self._request, timeout=_PAGE_TIMEOUT)
         self._request.page_token, self.more = page.next_page_token, bool(page.next_page_token)
+        # An older node ignores DeadFilter.group.
         entries = (entry for entry in page.entries if self._group in (None, entry.group))
         return [
             ListedJob(**vars(from_entry(entry)), tenant=entry.tenant, key=entry.key, keys=dict(entry.keys))
@@ -94,6 +95,22 @@ async def progress(rpc: Rpc, pool: str, tenant: str, group: str) -> Group:
     page, _ = await rpc.call(pb.ListGroupsRequest(pool=pool, tenant=tenant, group=group))
     found = page.groups[0]
     return Group(found.queued, found.running, found.dead, found.paused)
+
+
+async def redrive(rpc: Rpc, pool: str, tenant: str, group: str) -> int:
+    check_names(pool=pool, tenant=tenant, group=group)
+    only = pb.DeadFilter(tenant=tenant, group=group)
+    first, _ = await rpc.call(pb.ListDeadRequest(pool=pool, filter=only, page_size=1), timeout=_PAGE_TIMEOUT)
+    if first.feature_level < _GROUP_FILTER_LEVEL:
+        message = f"redrive_group needs feature level {_GROUP_FILTER_LEVEL}; finish the cluster's upgrade"
+        raise RpcError("FAILED_PRECONDITION", "UPGRADE_REQUIRED", message)
+    request, redriven = pb.RedriveRequest(pool=pool, filter=only), 0
+    while True:
+        page, _ = await rpc.call(request)
+        redriven += page.redriven
+        if not page.next_page_token:
+            return int(redriven)
+        request.page_token = page.next_page_token
 
 
 async def set_paused(rpc: Rpc, pool: str, tenant: str, group: str, paused: bool) -> None:

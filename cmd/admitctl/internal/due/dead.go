@@ -2,6 +2,7 @@ package due
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"maps"
@@ -10,6 +11,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/admitd/admit/admission"
 	"github.com/admitd/admit/client"
 	"github.com/admitd/admit/cmd/admitctl/internal/cli"
 	admitv1 "github.com/admitd/admit/proto/admit/v1"
@@ -46,12 +48,13 @@ func (f *deadFlags) register(cmd *cobra.Command) {
 	flags := cmd.Flags()
 	flags.StringVar(&f.filter.Tenant, "tenant", "", "filter by tenant")
 	flags.StringVar(&f.filter.Lane, "lane", "", "filter by lane")
+	flags.StringVar(&f.filter.Group, "group", "", "filter by group")
 	flags.StringVar(&f.filter.KeyPrefix, "key-prefix", "", "filter by key prefix")
 	flags.StringVar(&f.key, "key", "", "filter by key")
 	cmd.MarkFlagsMutuallyExclusive("key", "key-prefix")
 	flags.StringVar(&f.reason, "reason", "", "filter by final outcome: FAILED, DEAD, EXPIRED, DEADLINE_EXCEEDED or NEVER_GRANTABLE")
 	flags.StringVar(&f.filter.FailureCode, "failure-code", "", "filter by the last attempt's failure code, such as admit.max_hold")
-	cli.RefuseEmpty(cmd, "match every job", "key", "failure-code")
+	cli.RefuseEmpty(cmd, "match every job", "group", "key", "failure-code")
 	reasons := slices.Sorted(maps.Keys(deadReasons))
 	_ = cmd.RegisterFlagCompletionFunc("reason", cobra.FixedCompletions(reasons, cobra.ShellCompDirectiveNoFileComp)) // cannot fail: the flag is defined above
 }
@@ -70,6 +73,18 @@ func (f *deadFlags) check(cmd *cobra.Command) error {
 	}
 	f.filter.Outcome = outcome
 	return nil
+}
+
+// checkGroupSupport refuses --group until every node knows it. An older node would ignore it, and select every group.
+func (f *deadFlags) checkGroupSupport(ctx context.Context, c *client.Client, pool string) error {
+	if f.filter.GetGroup() == "" {
+		return nil
+	}
+	page, err := c.DueWork().ListDead(ctx, &admitv1.ListDeadRequest{Pool: pool, Filter: &f.filter, PageSize: 1})
+	if err == nil && page.GetFeatureLevel() < uint32(admission.Level11) {
+		return errors.New("--group needs feature level 11; finish the upgrade (see `admitctl cluster status`)")
+	}
+	return err
 }
 
 func (a *app) deadListCommand() *cobra.Command {
@@ -91,6 +106,9 @@ redrive or purge it, and a purge lets them run without it.`,
 	cmd.Flags().IntVar(&f.Limit, "limit", 100, "maximum number of results; 0 for all")
 	cmd.RunE = a.Connects(func(ctx context.Context, c *client.Client, cmd *cobra.Command, args []string) error {
 		if err := which.check(cmd); err != nil {
+			return err
+		}
+		if err := which.checkGroupSupport(ctx, c, args[0]); err != nil {
 			return err
 		}
 		req := &admitv1.ListDeadRequest{Pool: args[0], Filter: &which.filter}

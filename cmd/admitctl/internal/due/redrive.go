@@ -38,6 +38,9 @@ skipped.`,
 		all, deadlines := &admitv1.RedriveResponse{}, false
 		err := a.inPages(ctx, &f, "redriven", func(ctx context.Context, c *client.Client, limit int32) (int32, string, error) {
 			if all.NextPageToken == "" {
+				if err := which.checkGroupSupport(ctx, c, args[0]); err != nil {
+					return 0, "", err
+				}
 				deadlines = anyDeadline(ctx, c, args[0], &which.filter)
 			}
 			resp, err := c.DueWork().Redrive(ctx, &admitv1.RedriveRequest{
@@ -70,7 +73,7 @@ func (a *app) deadPurgeCommand() *cobra.Command {
 	var f cli.ListFlags
 	var everything bool
 	cmd := &cobra.Command{
-		Use:   "purge POOL {--tenant T | --lane L | --key K | --key-prefix P | --reason R | --failure-code C | --all}",
+		Use:   "purge POOL {--tenant T | --lane L | --group G | --key K | --key-prefix P | --reason R | --failure-code C | --all}",
 		Short: "Permanently delete dead letters",
 		Long: `Permanently delete dead letters, oldest first. Jobs dead-lettered
 while the command runs are kept.`,
@@ -81,13 +84,18 @@ while the command runs are kept.`,
 	cli.RefuseEmpty(cmd, "match every job", "tenant", "lane", "key-prefix", "reason")
 	cmd.Flags().IntVar(&f.Limit, "limit", 0, "maximum number of jobs to delete; 0 for all")
 	cmd.Flags().BoolVar(&everything, "all", false, "delete all dead letters in the pool")
-	cmd.MarkFlagsOneRequired("tenant", "lane", "key", "key-prefix", "reason", "failure-code", "all")
+	cmd.MarkFlagsOneRequired("tenant", "lane", "group", "key", "key-prefix", "reason", "failure-code", "all")
 	cmd.RunE = a.Does(func(ctx context.Context, cmd *cobra.Command, args []string) error {
 		if err := which.check(cmd); err != nil {
 			return err
 		}
 		all := &admitv1.PurgeDeadResponse{}
 		err := a.inPages(ctx, &f, "purged", func(ctx context.Context, c *client.Client, limit int32) (int32, string, error) {
+			if all.NextPageToken == "" {
+				if err := which.checkGroupSupport(ctx, c, args[0]); err != nil {
+					return 0, "", err
+				}
+			}
 			resp, err := c.DueWork().PurgeDead(ctx, &admitv1.PurgeDeadRequest{
 				Pool: args[0], Filter: &which.filter, Limit: limit, PageToken: all.NextPageToken,
 			})

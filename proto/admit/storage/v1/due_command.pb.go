@@ -426,7 +426,9 @@ type DeadFilter struct {
 	// The failure code of the last attempt. Level 3.
 	FailureCode string `protobuf:"bytes,5,opt,name=failure_code,json=failureCode,proto3" json:"failure_code,omitempty"`
 	// key_prefix is the whole key. Level 3.
-	ExactKey      bool `protobuf:"varint,6,opt,name=exact_key,json=exactKey,proto3" json:"exact_key,omitempty"`
+	ExactKey bool `protobuf:"varint,6,opt,name=exact_key,json=exactKey,proto3" json:"exact_key,omitempty"`
+	// The group. Level 11.
+	Group         string `protobuf:"bytes,7,opt,name=group,proto3" json:"group,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -501,6 +503,13 @@ func (x *DeadFilter) GetExactKey() bool {
 		return x.ExactKey
 	}
 	return false
+}
+
+func (x *DeadFilter) GetGroup() string {
+	if x != nil {
+		return x.Group
+	}
+	return ""
 }
 
 // DeadCursor is where a scan of dead jobs continues. All zeros is the start.
@@ -1031,7 +1040,7 @@ const file_admit_storage_v1_due_command_proto_rawDesc = "" +
 	"Unschedule\x12\x12\n" +
 	"\x04pool\x18\x01 \x01(\tR\x04pool\x12\x16\n" +
 	"\x06tenant\x18\x02 \x01(\tR\x06tenant\x12\x10\n" +
-	"\x03key\x18\x03 \x01(\tR\x03key\"\xb1\x01\n" +
+	"\x03key\x18\x03 \x01(\tR\x03key\"\xc7\x01\n" +
 	"\n" +
 	"DeadFilter\x12\x16\n" +
 	"\x06tenant\x18\x01 \x01(\tR\x06tenant\x12\x12\n" +
@@ -1040,7 +1049,8 @@ const file_admit_storage_v1_due_command_proto_rawDesc = "" +
 	"key_prefix\x18\x03 \x01(\tR\tkeyPrefix\x12\x18\n" +
 	"\aoutcome\x18\x04 \x01(\rR\aoutcome\x12!\n" +
 	"\ffailure_code\x18\x05 \x01(\tR\vfailureCode\x12\x1b\n" +
-	"\texact_key\x18\x06 \x01(\bR\bexactKey\"J\n" +
+	"\texact_key\x18\x06 \x01(\bR\bexactKey\x12\x14\n" +
+	"\x05group\x18\a \x01(\tR\x05group\"J\n" +
 	"\n" +
 	"DeadCursor\x12\x14\n" +
 	"\x05after\x18\x01 \x01(\x04R\x05after\x12\x14\n" +

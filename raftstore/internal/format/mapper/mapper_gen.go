@@ -2297,6 +2297,7 @@ func admissionDeadFilterToPStoragev1DeadFilter(source admission.DeadFilter) *v1.
 	storagev1DeadFilter.Outcome = widenUint8(uint8(source.Outcome))
 	storagev1DeadFilter.FailureCode = source.FailureCode
 	storagev1DeadFilter.ExactKey = source.ExactKey
+	storagev1DeadFilter.Group = source.Group
 	return &storagev1DeadFilter
 }
 func admissionFrontRowToPStoragev1FrontRow(source admission.FrontRow) *v1.FrontRow {
@@ -2788,6 +2789,7 @@ func pStoragev1DeadFilterToAdmissionDeadFilter(source *v1.DeadFilter) admission.
 		admissionDeadFilter.Outcome = admission.Outcome(narrowUint8((*source).Outcome))
 		admissionDeadFilter.FailureCode = (*source).FailureCode
 		admissionDeadFilter.ExactKey = (*source).ExactKey
+		admissionDeadFilter.Group = (*source).Group
 	}
 	return admissionDeadFilter
 }

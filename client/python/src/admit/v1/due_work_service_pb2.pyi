@@ -234,20 +234,22 @@ class GetEntryResponse(_message.Message):
     def __init__(self, entry: _Optional[_Union[_entry_pb2.Entry, _Mapping]] = ..., log_index: _Optional[int] = ..., age: _Optional[_Union[datetime.timedelta, _duration_pb2.Duration, _Mapping]] = ...) -> None: ...
 
 class DeadFilter(_message.Message):
-    __slots__ = ("tenant", "lane", "key_prefix", "outcome", "failure_code", "exact_key")
+    __slots__ = ("tenant", "lane", "key_prefix", "outcome", "failure_code", "exact_key", "group")
     TENANT_FIELD_NUMBER: _ClassVar[int]
     LANE_FIELD_NUMBER: _ClassVar[int]
     KEY_PREFIX_FIELD_NUMBER: _ClassVar[int]
     OUTCOME_FIELD_NUMBER: _ClassVar[int]
     FAILURE_CODE_FIELD_NUMBER: _ClassVar[int]
     EXACT_KEY_FIELD_NUMBER: _ClassVar[int]
+    GROUP_FIELD_NUMBER: _ClassVar[int]
     tenant: str
     lane: str
     key_prefix: str
     outcome: _permit_pb2.Outcome
     failure_code: str
     exact_key: bool
-    def __init__(self, tenant: _Optional[str] = ..., lane: _Optional[str] = ..., key_prefix: _Optional[str] = ..., outcome: _Optional[_Union[_permit_pb2.Outcome, str]] = ..., failure_code: _Optional[str] = ..., exact_key: _Optional[bool] = ...) -> None: ...
+    group: str
+    def __init__(self, tenant: _Optional[str] = ..., lane: _Optional[str] = ..., key_prefix: _Optional[str] = ..., outcome: _Optional[_Union[_permit_pb2.Outcome, str]] = ..., failure_code: _Optional[str] = ..., exact_key: _Optional[bool] = ..., group: _Optional[str] = ...) -> None: ...
 
 class ListDeadRequest(_message.Message):
     __slots__ = ("pool", "filter", "page_size", "page_token", "stale")
@@ -264,18 +266,20 @@ class ListDeadRequest(_message.Message):
     def __init__(self, pool: _Optional[str] = ..., filter: _Optional[_Union[DeadFilter, _Mapping]] = ..., page_size: _Optional[int] = ..., page_token: _Optional[str] = ..., stale: _Optional[bool] = ...) -> None: ...
 
 class ListDeadResponse(_message.Message):
-    __slots__ = ("entries", "next_page_token", "log_index", "age", "stop_at_dead_letter")
+    __slots__ = ("entries", "next_page_token", "log_index", "age", "stop_at_dead_letter", "feature_level")
     ENTRIES_FIELD_NUMBER: _ClassVar[int]
     NEXT_PAGE_TOKEN_FIELD_NUMBER: _ClassVar[int]
     LOG_INDEX_FIELD_NUMBER: _ClassVar[int]
     AGE_FIELD_NUMBER: _ClassVar[int]
     STOP_AT_DEAD_LETTER_FIELD_NUMBER: _ClassVar[int]
+    FEATURE_LEVEL_FIELD_NUMBER: _ClassVar[int]
     entries: _containers.RepeatedCompositeFieldContainer[_entry_pb2.Entry]
     next_page_token: str
     log_index: int
     age: _duration_pb2.Duration
     stop_at_dead_letter: bool
-    def __init__(self, entries: _Optional[_Iterable[_Union[_entry_pb2.Entry, _Mapping]]] = ..., next_page_token: _Optional[str] = ..., log_index: _Optional[int] = ..., age: _Optional[_Union[datetime.timedelta, _duration_pb2.Duration, _Mapping]] = ..., stop_at_dead_letter: _Optional[bool] = ...) -> None: ...
+    feature_level: int
+    def __init__(self, entries: _Optional[_Iterable[_Union[_entry_pb2.Entry, _Mapping]]] = ..., next_page_token: _Optional[str] = ..., log_index: _Optional[int] = ..., age: _Optional[_Union[datetime.timedelta, _duration_pb2.Duration, _Mapping]] = ..., stop_at_dead_letter: _Optional[bool] = ..., feature_level: _Optional[int] = ...) -> None: ...
 
 class RedriveRequest(_message.Message):
     __slots__ = ("pool", "filter", "limit", "per_second", "page_token")

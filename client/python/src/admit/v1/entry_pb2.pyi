@@ -128,7 +128,7 @@ class Claim(_message.Message):
     def __init__(self, permit: _Optional[_Union[_permit_pb2.Permit, _Mapping]] = ..., key: _Optional[str] = ..., category: _Optional[str] = ..., route: _Optional[str] = ..., group: _Optional[str] = ..., due_at: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., attempt: _Optional[int] = ..., catch_up: _Optional[bool] = ..., batch: _Optional[int] = ..., cost: _Optional[int] = ..., costs: _Optional[_Mapping[str, int]] = ..., stated_max_attempts: _Optional[int] = ...) -> None: ...
 
 class Entry(_message.Message):
-    __slots__ = ("tenant", "key", "category", "lane", "route", "group", "state", "due_at", "first_due_at", "attempts", "max_attempts", "every", "cadence", "history", "died_at", "dedupe", "rerun_pending", "cost", "costs", "deadline_at", "lock_key", "keys", "ordered", "max_hold", "catch_up", "fence", "worker_id", "group_paused", "claimed_at", "stops_order", "successors", "stopped_by", "throttles")
+    __slots__ = ("tenant", "key", "category", "lane", "route", "group", "state", "due_at", "first_due_at", "attempts", "max_attempts", "every", "cadence", "history", "died_at", "dedupe", "rerun_pending", "cost", "costs", "deadline_at", "lock_key", "keys", "ordered", "max_hold", "catch_up", "fence", "worker_id", "group_paused", "claimed_at", "stops_order", "successors", "stopped_by", "throttles", "snoozed")
     class CostsEntry(_message.Message):
         __slots__ = ("key", "value")
         KEY_FIELD_NUMBER: _ClassVar[int]
@@ -176,6 +176,7 @@ class Entry(_message.Message):
     SUCCESSORS_FIELD_NUMBER: _ClassVar[int]
     STOPPED_BY_FIELD_NUMBER: _ClassVar[int]
     THROTTLES_FIELD_NUMBER: _ClassVar[int]
+    SNOOZED_FIELD_NUMBER: _ClassVar[int]
     tenant: str
     key: str
     category: str
@@ -209,7 +210,8 @@ class Entry(_message.Message):
     successors: int
     stopped_by: str
     throttles: int
-    def __init__(self, tenant: _Optional[str] = ..., key: _Optional[str] = ..., category: _Optional[str] = ..., lane: _Optional[str] = ..., route: _Optional[str] = ..., group: _Optional[str] = ..., state: _Optional[_Union[EntryState, str]] = ..., due_at: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., first_due_at: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., attempts: _Optional[int] = ..., max_attempts: _Optional[int] = ..., every: _Optional[_Union[datetime.timedelta, _duration_pb2.Duration, _Mapping]] = ..., cadence: _Optional[str] = ..., history: _Optional[_Iterable[_Union[Attempt, _Mapping]]] = ..., died_at: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., dedupe: _Optional[bool] = ..., rerun_pending: _Optional[bool] = ..., cost: _Optional[int] = ..., costs: _Optional[_Mapping[str, int]] = ..., deadline_at: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., lock_key: _Optional[str] = ..., keys: _Optional[_Mapping[str, str]] = ..., ordered: _Optional[bool] = ..., max_hold: _Optional[_Union[datetime.timedelta, _duration_pb2.Duration, _Mapping]] = ..., catch_up: _Optional[_Union[CatchUp, str]] = ..., fence: _Optional[int] = ..., worker_id: _Optional[str] = ..., group_paused: _Optional[bool] = ..., claimed_at: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., stops_order: _Optional[bool] = ..., successors: _Optional[int] = ..., stopped_by: _Optional[str] = ..., throttles: _Optional[int] = ...) -> None: ...
+    snoozed: bool
+    def __init__(self, tenant: _Optional[str] = ..., key: _Optional[str] = ..., category: _Optional[str] = ..., lane: _Optional[str] = ..., route: _Optional[str] = ..., group: _Optional[str] = ..., state: _Optional[_Union[EntryState, str]] = ..., due_at: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., first_due_at: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., attempts: _Optional[int] = ..., max_attempts: _Optional[int] = ..., every: _Optional[_Union[datetime.timedelta, _duration_pb2.Duration, _Mapping]] = ..., cadence: _Optional[str] = ..., history: _Optional[_Iterable[_Union[Attempt, _Mapping]]] = ..., died_at: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., dedupe: _Optional[bool] = ..., rerun_pending: _Optional[bool] = ..., cost: _Optional[int] = ..., costs: _Optional[_Mapping[str, int]] = ..., deadline_at: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., lock_key: _Optional[str] = ..., keys: _Optional[_Mapping[str, str]] = ..., ordered: _Optional[bool] = ..., max_hold: _Optional[_Union[datetime.timedelta, _duration_pb2.Duration, _Mapping]] = ..., catch_up: _Optional[_Union[CatchUp, str]] = ..., fence: _Optional[int] = ..., worker_id: _Optional[str] = ..., group_paused: _Optional[bool] = ..., claimed_at: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., stops_order: _Optional[bool] = ..., successors: _Optional[int] = ..., stopped_by: _Optional[str] = ..., throttles: _Optional[int] = ..., snoozed: _Optional[bool] = ...) -> None: ...
 
 class Attempt(_message.Message):
     __slots__ = ("number", "outcome", "ended_at", "worker_id", "failure_code")

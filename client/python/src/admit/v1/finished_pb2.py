@@ -17,7 +17,7 @@ from google.protobuf import duration_pb2 as google_dot_protobuf_dot_duration__pb
 from google.protobuf import timestamp_pb2 as google_dot_protobuf_dot_timestamp__pb2
 
 
-DESCRIPTOR = _descriptor_pool.Default().AddSerializedFile(b'\n\x17\x61\x64mit/v1/finished.proto\x12\x08\x61\x64mit.v1\x1a\x1egoogle/protobuf/duration.proto\x1a\x1fgoogle/protobuf/timestamp.proto\"v\n\x13ListFinishedRequest\x12\x0c\n\x04pool\x18\x01 \x01(\t\x12\x0e\n\x06tenant\x18\x02 \x01(\t\x12\x0b\n\x03key\x18\x03 \x01(\t\x12\x11\n\tpage_size\x18\x04 \x01(\x05\x12\x12\n\npage_token\x18\x05 \x01(\t\x12\r\n\x05stale\x18\x06 \x01(\x08\"\xd9\x01\n\x14ListFinishedResponse\x12#\n\x04jobs\x18\x01 \x03(\x0b\x32\x15.admit.v1.FinishedJob\x12\x17\n\x0fnext_page_token\x18\x02 \x01(\t\x12\x10\n\x08recorded\x18\x03 \x01(\x08\x12\x0b\n\x03url\x18\x04 \x01(\t\x12\x11\n\tlog_index\x18\x05 \x01(\x04\x12&\n\x03\x61ge\x18\x06 \x01(\x0b\x32\x19.google.protobuf.Duration\x12)\n\x08horizons\x18\x07 \x03(\x0b\x32\x17.admit.v1.RecordHorizon\"H\n\rRecordHorizon\x12\x0c\n\x04lane\x18\x01 \x01(\t\x12)\n\x05since\x18\x02 \x01(\x0b\x32\x1a.google.protobuf.Timestamp\"\xf9\x03\n\x0b\x46inishedJob\x12\x0e\n\x06tenant\x18\x01 \x01(\t\x12\x0b\n\x03key\x18\x02 \x01(\t\x12\x10\n\x08\x63\x61tegory\x18\x03 \x01(\t\x12.\n\x07outcome\x18\x04 \x01(\x0e\x32\x1d.admit.v1.FinishedJob.Outcome\x12\x10\n\x08\x61ttempts\x18\x05 \x01(\x05\x12\x11\n\tworker_id\x18\x06 \x01(\t\x12\x14\n\x0c\x66\x61ilure_code\x18\x07 \x01(\t\x12*\n\x06\x64ue_at\x18\x08 \x01(\x0b\x32\x1a.google.protobuf.Timestamp\x12.\n\nstarted_at\x18\t \x01(\x0b\x32\x1a.google.protobuf.Timestamp\x12/\n\x0b\x66inished_at\x18\n \x01(\x0b\x32\x1a.google.protobuf.Timestamp\x12\x0b\n\x03url\x18\x0b \x01(\t\x12)\n\x06waited\x18\x0c \x01(\x0b\x32\x19.google.protobuf.Duration\x12\x11\n\tthrottles\x18\r \x01(\x05\x12\x19\n\x11last_failure_code\x18\x0e \x01(\t\"]\n\x07Outcome\x12\x17\n\x13OUTCOME_UNSPECIFIED\x10\x00\x12\x10\n\x0cOUTCOME_DONE\x10\x01\x12\x10\n\x0cOUTCOME_DEAD\x10\x02\x12\x15\n\x11OUTCOME_CANCELLED\x10\x03\x42\x30Z.github.com/admitd/admit/proto/admit/v1;admitv1b\x06proto3')
+DESCRIPTOR = _descriptor_pool.Default().AddSerializedFile(b'\n\x17\x61\x64mit/v1/finished.proto\x12\x08\x61\x64mit.v1\x1a\x1egoogle/protobuf/duration.proto\x1a\x1fgoogle/protobuf/timestamp.proto\"\x8a\x01\n\x13ListFinishedRequest\x12\x0c\n\x04pool\x18\x01 \x01(\t\x12\x0e\n\x06tenant\x18\x02 \x01(\t\x12\x0b\n\x03key\x18\x03 \x01(\t\x12\x11\n\tpage_size\x18\x04 \x01(\x05\x12\x12\n\npage_token\x18\x05 \x01(\t\x12\r\n\x05stale\x18\x06 \x01(\x08\x12\x12\n\nkey_prefix\x18\x07 \x01(\t\"\xd9\x01\n\x14ListFinishedResponse\x12#\n\x04jobs\x18\x01 \x03(\x0b\x32\x15.admit.v1.FinishedJob\x12\x17\n\x0fnext_page_token\x18\x02 \x01(\t\x12\x10\n\x08recorded\x18\x03 \x01(\x08\x12\x0b\n\x03url\x18\x04 \x01(\t\x12\x11\n\tlog_index\x18\x05 \x01(\x04\x12&\n\x03\x61ge\x18\x06 \x01(\x0b\x32\x19.google.protobuf.Duration\x12)\n\x08horizons\x18\x07 \x03(\x0b\x32\x17.admit.v1.RecordHorizon\"H\n\rRecordHorizon\x12\x0c\n\x04lane\x18\x01 \x01(\t\x12)\n\x05since\x18\x02 \x01(\x0b\x32\x1a.google.protobuf.Timestamp\"\xf9\x03\n\x0b\x46inishedJob\x12\x0e\n\x06tenant\x18\x01 \x01(\t\x12\x0b\n\x03key\x18\x02 \x01(\t\x12\x10\n\x08\x63\x61tegory\x18\x03 \x01(\t\x12.\n\x07outcome\x18\x04 \x01(\x0e\x32\x1d.admit.v1.FinishedJob.Outcome\x12\x10\n\x08\x61ttempts\x18\x05 \x01(\x05\x12\x11\n\tworker_id\x18\x06 \x01(\t\x12\x14\n\x0c\x66\x61ilure_code\x18\x07 \x01(\t\x12*\n\x06\x64ue_at\x18\x08 \x01(\x0b\x32\x1a.google.protobuf.Timestamp\x12.\n\nstarted_at\x18\t \x01(\x0b\x32\x1a.google.protobuf.Timestamp\x12/\n\x0b\x66inished_at\x18\n \x01(\x0b\x32\x1a.google.protobuf.Timestamp\x12\x0b\n\x03url\x18\x0b \x01(\t\x12)\n\x06waited\x18\x0c \x01(\x0b\x32\x19.google.protobuf.Duration\x12\x11\n\tthrottles\x18\r \x01(\x05\x12\x19\n\x11last_failure_code\x18\x0e \x01(\t\"]\n\x07Outcome\x12\x17\n\x13OUTCOME_UNSPECIFIED\x10\x00\x12\x10\n\x0cOUTCOME_DONE\x10\x01\x12\x10\n\x0cOUTCOME_DEAD\x10\x02\x12\x15\n\x11OUTCOME_CANCELLED\x10\x03\x42\x30Z.github.com/admitd/admit/proto/admit/v1;admitv1b\x06proto3')
 
 _globals = globals()
 _builder.BuildMessageAndEnumDescriptors(DESCRIPTOR, _globals)
@@ -25,14 +25,14 @@ _builder.BuildTopDescriptorsAndMessages(DESCRIPTOR, 'admit.v1.finished_pb2', _gl
 if not _descriptor._USE_C_DESCRIPTORS:
   _globals['DESCRIPTOR']._loaded_options = None
   _globals['DESCRIPTOR']._serialized_options = b'Z.github.com/admitd/admit/proto/admit/v1;admitv1'
-  _globals['_LISTFINISHEDREQUEST']._serialized_start=102
-  _globals['_LISTFINISHEDREQUEST']._serialized_end=220
-  _globals['_LISTFINISHEDRESPONSE']._serialized_start=223
-  _globals['_LISTFINISHEDRESPONSE']._serialized_end=440
-  _globals['_RECORDHORIZON']._serialized_start=442
-  _globals['_RECORDHORIZON']._serialized_end=514
-  _globals['_FINISHEDJOB']._serialized_start=517
-  _globals['_FINISHEDJOB']._serialized_end=1022
-  _globals['_FINISHEDJOB_OUTCOME']._serialized_start=929
-  _globals['_FINISHEDJOB_OUTCOME']._serialized_end=1022
+  _globals['_LISTFINISHEDREQUEST']._serialized_start=103
+  _globals['_LISTFINISHEDREQUEST']._serialized_end=241
+  _globals['_LISTFINISHEDRESPONSE']._serialized_start=244
+  _globals['_LISTFINISHEDRESPONSE']._serialized_end=461
+  _globals['_RECORDHORIZON']._serialized_start=463
+  _globals['_RECORDHORIZON']._serialized_end=535
+  _globals['_FINISHEDJOB']._serialized_start=538
+  _globals['_FINISHEDJOB']._serialized_end=1043
+  _globals['_FINISHEDJOB_OUTCOME']._serialized_start=950
+  _globals['_FINISHEDJOB_OUTCOME']._serialized_end=1043
 # @@protoc_insertion_point(module_scope)

@@ -12,20 +12,22 @@ from typing import ClassVar as _ClassVar, Optional as _Optional, Union as _Union
 DESCRIPTOR: _descriptor.FileDescriptor
 
 class ListFinishedRequest(_message.Message):
-    __slots__ = ("pool", "tenant", "key", "page_size", "page_token", "stale")
+    __slots__ = ("pool", "tenant", "key", "page_size", "page_token", "stale", "key_prefix")
     POOL_FIELD_NUMBER: _ClassVar[int]
     TENANT_FIELD_NUMBER: _ClassVar[int]
     KEY_FIELD_NUMBER: _ClassVar[int]
     PAGE_SIZE_FIELD_NUMBER: _ClassVar[int]
     PAGE_TOKEN_FIELD_NUMBER: _ClassVar[int]
     STALE_FIELD_NUMBER: _ClassVar[int]
+    KEY_PREFIX_FIELD_NUMBER: _ClassVar[int]
     pool: str
     tenant: str
     key: str
     page_size: int
     page_token: str
     stale: bool
-    def __init__(self, pool: _Optional[str] = ..., tenant: _Optional[str] = ..., key: _Optional[str] = ..., page_size: _Optional[int] = ..., page_token: _Optional[str] = ..., stale: _Optional[bool] = ...) -> None: ...
+    key_prefix: str
+    def __init__(self, pool: _Optional[str] = ..., tenant: _Optional[str] = ..., key: _Optional[str] = ..., page_size: _Optional[int] = ..., page_token: _Optional[str] = ..., stale: _Optional[bool] = ..., key_prefix: _Optional[str] = ...) -> None: ...
 
 class ListFinishedResponse(_message.Message):
     __slots__ = ("jobs", "next_page_token", "recorded", "url", "log_index", "age", "horizons")
