@@ -35,11 +35,43 @@ pools:
 // What the web UI says about why work waits, and until when, is what the server knows.
 func TestPageCauses(t *testing.T) {
 	t.Parallel()
+	lookAtOneNode(t, "page_causes.py", pageCausesPolicy)
+}
+
+// lookAtOneNode runs a browser script against a new node without credentials.
+func lookAtOneNode(t *testing.T, script, policy string) {
+	t.Helper()
 	chromium, python := reserveBrowser(t)
 	dir := harness.Folder(t)
 	node := harness.NewNode(t, dir)
-	harness.With("--policy-file", savePagePolicy(t, dir, pageCausesPolicy))(node)
+	harness.With("--policy-file", savePagePolicy(t, dir, policy))(node)
 	node.Launch()
 	node.AwaitReady(time.Minute)
-	runBrowser(t, python, "page_causes.py", []string{chromium, "http://" + node.HTTPAddr() + "/", node.AdminToken()}, nil)
+	runBrowser(t, python, script, []string{chromium, "http://" + node.HTTPAddr() + "/", node.AdminToken()}, nil)
+}
+
+// The banner names the current cause while a provider returns 429s, then 500s, and then hangs.
+func TestPageFailingProvider(t *testing.T) {
+	t.Parallel()
+	lookAtOneNode(t, "page_provider.py", `
+pools:
+- name: jobs
+  permit_ttl: 1h
+  retry: {base: 1h, max: 1h}
+`)
+}
+
+// A job's page and its lists say what it waits for, and their links and buttons reach the right jobs.
+func TestPageJobStates(t *testing.T) {
+	t.Parallel()
+	lookAtOneNode(t, "page_job_states.py", `
+pools:
+- name: jobs
+  permit_ttl: 1h
+  retry: {base: 1h, max: 1h}
+- name: hosts
+  permit_ttl: 1h
+  buckets: [{name: host, scope: KEY, key: host, capacity: 1, refill: 1, period: 1h}]
+- name: done
+`)
 }

@@ -9,7 +9,7 @@ import sys
 import threading
 
 from page_api import Api
-from page_browser import launch, new_page
+from page_browser import launch, new_page, submit_token
 from playwright.sync_api import Page, expect, sync_playwright
 
 chromium, open_url, secured_url, admin, reader, otp, open_token, operator, support = sys.argv[1:]
@@ -59,8 +59,7 @@ def roles(page: Page) -> None:
     otp_buttons = ["Cancel job otp-1", "Run now job otp-2", "Cancel job otp-2"]
     operator_buttons = [b for _, buttons in VIEWS.values() for b in buttons if not b.startswith("Change ")]
     for token, only in ((reader, []), (otp, otp_buttons), (operator, operator_buttons), (admin, None)):
-        page.get_by_label("Bearer token").fill(token)
-        page.keyboard.press("Enter")
+        submit_token(page, token)
         expect_buttons(page, secured_url, only)
         page.goto(secured_url + "#jobs/queued")
         if token == otp:
@@ -102,8 +101,7 @@ def signing_in_to_an_open_node(page: Page) -> None:
     page.goto(open_url + "#jobs")
     page.get_by_role("button", name="Sign in to make changes").click()
     expect(page.get_by_text("admin.token")).to_be_visible()
-    page.get_by_label("Bearer token").fill(open_token)
-    page.keyboard.press("Enter")
+    submit_token(page, open_token)
     expect(page.get_by_role("button", name="Sign out")).to_be_visible()
     expect(page.locator("#sign-in")).to_be_hidden()
     page.reload()

@@ -18,6 +18,13 @@ def new_page(browser: Browser, **options: Any) -> Page:
     return page
 
 
+def submit_token(page: Page, token: str) -> None:
+    """Fills in the sign-in dialog, and waits for the reload that follows."""
+    page.get_by_label("Bearer token").fill(token)
+    with page.expect_event("load"):
+        page.keyboard.press("Enter")
+
+
 def shoot(page: Page, folder: str, name: str) -> None:
     """Saves a narrow and a wide screenshot, and checks that neither scrolls sideways."""
     for width in (390, 1280):

@@ -10,7 +10,7 @@ import sys
 import threading
 
 from page_api import Api, Json
-from page_browser import launch, new_page, shoot
+from page_browser import launch, new_page, shoot, submit_token
 from playwright.sync_api import Locator, Page, Route, expect, sync_playwright
 
 chromium, url, tokens_json, folder = sys.argv[1:]
@@ -49,8 +49,7 @@ def sign_in(page: Page, name: str, view: str) -> None:
     if page.evaluate("sessionStorage.getItem('admit-token')"):
         page.evaluate("sessionStorage.clear()")
         page.reload()
-    page.get_by_label("Bearer token").fill(tokens[name])
-    page.keyboard.press("Enter")
+    submit_token(page, tokens[name])
 
 
 def names(page: Page) -> Locator:

@@ -4,7 +4,7 @@ import json
 import sys
 
 from page_api import Api
-from page_browser import launch, new_page, shoot
+from page_browser import launch, new_page, shoot, submit_token
 from page_checks import run_checks, step
 from playwright.sync_api import Page, expect, sync_playwright
 
@@ -17,8 +17,7 @@ def sign_in(page: Page, token: str, view: str = "") -> None:
     page.goto(url + "icon.svg")
     page.evaluate("sessionStorage.clear()")
     page.goto(url + view)
-    page.get_by_label("Bearer token").fill(token)
-    page.keyboard.press("Enter")
+    submit_token(page, token)
 
 
 def tab(page: Page, name: str) -> None:
@@ -75,8 +74,7 @@ def curly_quotes_are_named(page: Page) -> None:
     sign_in(page, f"“{tokens['admin']}”")
     expect(page.locator("#login-error")).to_contain_text("has the character “")
     expect(page.get_by_label("Bearer token")).to_be_visible()
-    page.get_by_label("Bearer token").fill(tokens["admin"])
-    page.keyboard.press("Enter")
+    submit_token(page, tokens["admin"])
     expect(page.locator(".live")).to_have_text("live")
     expect(page.locator("#login-error")).to_be_empty()
 
@@ -105,6 +103,16 @@ def long_names_leave_room(page: Page) -> None:
     assert broken == [], f"{broken} take several lines"
 
 
+def a_closed_dialog_can_be_reopened(page: Page) -> None:
+    sign_in(page, "wrong")
+    expect(page.locator("#login-error")).to_have_text("The previous token was rejected.")
+    page.keyboard.press("Escape")
+    expect(page.get_by_label("Bearer token")).to_be_hidden()
+    page.locator("header").get_by_role("button", name="Sign in", exact=True).click()
+    submit_token(page, tokens["admin"])
+    expect(page.locator(".live")).to_have_text("live")
+
+
 def a_revoked_token_is_not_live(page: Page) -> None:
     sign_in(page, tokens["leaver"])
     expect(page.locator(".live")).to_have_text("live")
@@ -112,6 +120,18 @@ def a_revoked_token_is_not_live(page: Page) -> None:
     expect(page.get_by_label("Bearer token")).to_be_visible(timeout=90_000)
     expect(page.locator(".live")).to_have_text("stale")
     expect(page.locator("#trouble")).to_contain_text("ago")
+
+
+def a_new_token_sees_nothing_of_the_last(page: Page) -> None:
+    sign_in(page, tokens["admin"], "#jobs?show=globex")
+    expect(page.locator("#tenant .settings")).to_be_visible()
+    expect(page.locator("#now")).to_contain_text("(leader)")
+    page.route("**/QueueHealth", lambda route: route.fulfill(status=401, json={"code": 16}), times=1)
+    submit_token(page, tokens["one-tenant"])
+    expect(page.locator(".card")).to_have_text(["jobs", "crowd"])
+    expect(page.locator("#tenant [role=alert]")).to_be_visible()
+    expect(page.locator("#tenant .settings")).to_have_count(0)
+    expect(page.locator("#now")).not_to_contain_text("(leader)")
 
 
 with sync_playwright() as playwright:
@@ -127,6 +147,8 @@ with sync_playwright() as playwright:
         curly_quotes_are_named,
         finds_any_tenant,
         long_names_leave_room,
+        a_closed_dialog_can_be_reopened,
+        a_new_token_sees_nothing_of_the_last,
         a_revoked_token_is_not_live,
     )
     chrome.close()

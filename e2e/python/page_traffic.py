@@ -9,7 +9,7 @@ import re
 import sys
 import time
 
-from page_browser import launch, new_page
+from page_browser import launch, new_page, submit_token
 from page_checks import step
 from playwright.sync_api import Page, expect, sync_playwright
 
@@ -23,8 +23,7 @@ def none_refused(by_weight: int) -> str:
 def sign_in(page: Page) -> None:
     for token, prompt in ((metrics, "Authentication required"), (reader, "may not read pools")):
         expect(page.get_by_role("dialog")).to_contain_text(prompt)
-        page.get_by_label("Bearer token").fill(token)
-        page.keyboard.press("Enter")
+        submit_token(page, token)
     expect(page.locator(".summary")).to_contain_text("No calls were granted or refused")
 
 

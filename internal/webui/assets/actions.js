@@ -140,12 +140,16 @@ export function revokeWorkerButton(pool, worker_id) {
   }));
 }
 
-// redriveButton requeues (redrives) one dead job, or those dead runs of a recurring job that have the same
-// outcome and failure code.
-export function redriveButton(pool, entry) {
-  const { outcome, failure_code } = entry.history.at(-1);
-  return button("DueWorkService/Redrive", "Redrive", "job " + entry.key, async () => {
-    const filter = { tenant: entry.tenant, lane: entry.lane, key_prefix: entry.key, exact_key: true, outcome, failure_code };
+// redriveButton requeues (redrives) the dead runs of one job. Only a recurring job has several. The filter includes what
+// they have in common, so that it leaves out the runs that a filtered list does not show.
+export function redriveButton(pool, runs) {
+  const [{ tenant, key }] = runs, common = (read) => runs.every((e) => read(e) === read(runs[0])) ? read(runs[0]) : undefined;
+  const [label, subject] = runs.length > 1 ? [`Redrive all ${count(runs.length)} runs`, "of job " + key] : ["Redrive", "job " + key];
+  return button("DueWorkService/Redrive", label, subject, async () => {
+    const filter = {
+      tenant, key_prefix: key, exact_key: true, lane: common((e) => e.lane),
+      outcome: common((e) => e.history.at(-1).outcome), failure_code: common((e) => e.history.at(-1).failure_code),
+    };
     const found = await matching(pool, filter);
     if (found.entries.length === 0) throw new Error("This job is no longer dead.");
     return redrive(pool, filter, found);
@@ -198,7 +202,8 @@ const identity = (e) => `${e.tenant} ${e.key} ${e.died_at}`;
 function redrive(pool, filter, { entries, more }, warning) {
   const keys = entries.slice(0, 10).map((e, i) => [i > 0 && ", ", name(e.key)]);
   return {
-    question: [warning, [plural(entries.length, "dead job"), filter.tenant && [" of tenant ", name(filter.tenant)], " in pool ", name(pool), " will run again, with attempts reset",
+    question: [warning, [plural(entries.length, "dead job"), filter.group && [" in group ", name(filter.group)], filter.tenant && [" of tenant ", name(filter.tenant)],
+      " in pool ", name(pool), " will run again, with attempts reset",
       !more && [": ", keys, entries.length > keys.length && ` and ${count(entries.length - keys.length)} more`], "."],
       (more || entries.some((e) => e.deadline_at)) && "A redriven job loses its deadline, and runs however late it is."],
     async run() {

@@ -7,6 +7,18 @@ import { tenantLink } from "./shares.js";
 import { jobLink, text, time } from "./rows.js";
 
 export const readFinished = (request) => read("DueWorkService/ListFinished", request);
+
+// scanFinished fills one page. For a key prefix, the server examines only some of the records in each call.
+export async function scanFinished(request, wanted) {
+  const jobs = [];
+  let page = { next_page_token: request.page_token };
+  do {
+    page = await readFinished({ ...request, page_size: request.page_size - jobs.length, page_token: page.next_page_token });
+    jobs.push(...page.jobs ?? []);
+  } while (page.next_page_token && jobs.length < request.page_size && wanted());
+  return { ...page, jobs };
+}
+
 export const notRecorded = () => ["To keep finished jobs, apply the policy again, without ", h("code", {}, "finished_jobs: {max_count: 0}"), "."];
 
 // reach says how far back a tenant's records go, so that a missing record is not taken for a job that never ran.

@@ -16,7 +16,7 @@ export function groupTable(pool, tenant, groups, none) {
   const jobs = (view, group, n) => number(n) > 0 ? h("a", { class: "link", href: inPool(view, { tenant, group }) }, count(n)) : "0";
   const rows = groups.map(({ name, queued, running, dead, paused }) => ({
     key: name,
-    cells: [[text(name), paused && [" ", h("span", { class: "tag warn" }, "paused")]], jobs("queued", name, queued), jobs("running", name, running), count(dead)],
+    cells: [[text(name), paused && [" ", h("span", { class: "tag warn" }, "paused")]], jobs("queued", name, queued), jobs("running", name, running), jobs("dead", name, dead)],
     buttons: [pauseButton(pool, { group: { tenant, group: name } }, paused)],
   }));
   return withButtons("Groups", [{ name: "group" }, ...["queued", "running", "dead"].map((name) => ({ name, class: "n" }))], rows, none);

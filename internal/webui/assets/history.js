@@ -32,6 +32,10 @@ export function recall(pool, samples, now) {
 // past returns one lane's samples of its last `seconds`, oldest first, with times in Unix seconds.
 export const past = (pool, lane, seconds) => recent(pool, seconds, (s) => s.lanes[lane]);
 
+// pastPermits is like past, but has only the number of permits, as `active`. Without a lane, it is that of the pool.
+export const pastPermits = (pool, seconds, lane) => lane ? past(pool, lane, seconds)
+  : recent(pool, seconds, (s) => ({ active: Object.values(s.lanes).reduce((n, l) => n + l.active, 0) }));
+
 // pastLimits is like past, for the limit of an adaptive bucket.
 export const pastLimits = (pool, bucket, seconds) => recent(pool, seconds, (s) => s.limits.get(bucket));
 

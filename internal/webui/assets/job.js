@@ -56,7 +56,8 @@ function status(why, entry, unpolled) {
     return ["Running", entry.worker_id && [" on ", text(entry.worker_id)], " since ", time(entry.claimed_at), ". ",
       permit.expires_in && `Its permit expires in ${span(permit.expires_in)}${permit.at_max_hold ? ", at its max_hold" : " unless it is renewed"}.`];
   }
-  const due = due_in !== undefined && `${number(entry.attempts) ? "The next attempt is due" : "Due"} in ${span(due_in)}. `;
+  const next = entry.snoozed ? "Its handler snoozed it, which uses no attempt. It is due again" : number(entry.attempts) ? "The next attempt is due" : "Due";
+  const due = due_in !== undefined && `${next} in ${span(due_in)}. `;
   const group = entry.group_paused && ["Its group ", text(entry.group), " is paused. "];
   const paused = group || reason(why.shed?.reason) === "PAUSED" && because(why.shed.reason) + " ";
   if (entry.stopped_by) return [paused, "It waits for the dead job ", jobLink(entry.tenant, entry.stopped_by), ", until that is redriven or purged."];
@@ -64,10 +65,10 @@ function status(why, entry, unpolled) {
   if (why.shed?.blocking?.some((l) => l.name === "same_key")) return [paused, due, "It waits, because another run of this key has not ended."];
   if (due) return [paused, due];
   if (why.shed && !paused && lacksWorker(unpolled, entry)) return [h("b", {}, "No worker polls for it"), `. With one, it would wait for ${reason(why.shed.reason)}.`];
-  // With jobs ahead, omit when the limit clears: it serves those jobs first, so that is not when this job starts.
-  const behind = number(why.entry.ahead) > 0;
+  // With work ahead, omit when the limit clears: it serves that work first, so that is not when this job starts.
+  const jobs = number(why.entry.ahead), routes = number(why.entry.routes_ahead), behind = jobs + routes > 0 || ahead(why) !== "";
   return [group, why.shed ? [h("b", {}, reason(why.shed.reason)), `: ${because(why.shed.reason)} `, !behind && `${clears(why)} `] : "Due, and no limit holds it back: it waits for a worker to ask. ",
-    behind && `${plural(why.entry.ahead, "job")} of this tenant ahead of it. `, owed(why), ahead(why)];
+    jobs > 0 && `${plural(jobs, "job")} of this tenant ahead of it. `, routes > 0 && `${plural(routes, "other route")} of this tenant ahead of its route. `, owed(why), ahead(why)];
 }
 
 const throttled = (entry) => number(entry.throttles) > 0 && h("p", { class: "throttles warn" },

@@ -6,9 +6,9 @@ import { h, part } from "./dom.js";
 import { clock } from "./words.js";
 import { go, here, inPool } from "./route.js";
 import { redriveAllButtons } from "./actions.js";
-import { finishedTable, notRecorded, reach, readFinished } from "./finished.js";
+import { finishedTable, notRecorded, reach, readFinished, scanFinished } from "./finished.js";
 import { groupTable, readGroups } from "./groups.js";
-import { jobTable, permitTable } from "./rows.js";
+import { jobTable, permitTable, stateOf } from "./rows.js";
 import { planNames } from "./settings.js";
 import { readTenants, tenantTable } from "./tenants.js";
 import { readWorkers, workerTable } from "./workers.js";
@@ -16,7 +16,7 @@ import { readWorkers, workerTable } from "./workers.js";
 const page_size = 50;
 const previous = new Map(); // maps a page token to the previous page's, since the API pages forward only
 
-const deadFilter = ({ tenant, lane, key, exact_key, code }) => ({ tenant, lane, key_prefix: key, exact_key, failure_code: code });
+const deadFilter = ({ tenant, lane, group, key, exact_key, code }) => ({ tenant, lane, group, key_prefix: key, exact_key, failure_code: code });
 const readDead = (r) => read("DueWorkService/ListDead", { pool: r.pool, filter: deadFilter(r), page_size, page_token: r.page });
 const readEntries = (r, state) => read("DueWorkService/ListEntries", {
   pool: r.pool, tenant: r.tenant, lane: r.lane, group: r.group, key_prefix: r.key, exact_key: r.exact_key, retrying: r.retrying ? true : undefined,
@@ -44,12 +44,12 @@ export const lists = new Map(Object.entries({
     table: jobs("key", "tenant", "lane", "due", "running for", "attempts", "lock key", "worker"),
   },
   dead: {
-    title: "Dead jobs", order: "by tenant and key", filters: ["key", "tenant", "lane", "code"], read: readDead,
+    title: "Dead jobs", order: "by tenant and key", filters: ["key", "tenant", "lane", "group", "code"], read: readDead,
     table: jobs("key", "tenant", "lane", "died", "outcome", "failure code", "worker"),
   },
   finished: {
-    title: "Finished jobs", order: "newest first", filters: ["job", "tenant"],
-    read: (r) => readFinished({ pool: r.pool, tenant: r.tenant, key: r.job, page_size, page_token: r.page }),
+    title: "Finished jobs", order: "newest first", filters: ["job", "key", "tenant"],
+    read: (r, wanted) => scanFinished({ pool: r.pool, tenant: r.tenant, key: r.job, key_prefix: r.key, page_size, page_token: r.page }, wanted),
     table: (_, title, found, none, route) => !found.recorded ? h("p", { class: "none" }, notRecorded())
       : [finishedTable(title, found.jobs ?? [], none), route.tenant && route.job && !found.jobs?.length && h("p", { class: "note" }, reach(found))],
   },
@@ -79,21 +79,29 @@ export const lists = new Map(Object.entries({
 
 // search finds jobs in any state by key prefix. "job-1" can be pages behind "job-100", so if there is more than one page, it also
 // searches for the exact key.
-async function search({ pool, tenant, key }) {
+async function search({ pool, tenant, key }, wanted) {
   const find = async (exact_key) => [await readEntries({ pool, tenant, key, exact_key }), await readDead({ pool, tenant, key, exact_key })];
   const entriesOf = (pages) => pages.flatMap((p) => p.entries ?? []);
-  const pages = await find(), more = pages.some((p) => p.next_page_token);
-  const exact = entriesOf(more && key ? await find(true) : pages).filter((e) => e.key === key);
-  const records = key ? await readFinished({ pool, tenant, key }) : {}, ended = records.jobs ?? [];
-  const finished = ended.filter((j) => !exact.some((e) => e.tenant === j.tenant));
-  return { entries: [...exact, ...entriesOf(pages).filter((e) => e.key !== key)], more, finished, records };
+  const pages = await find(), paged = pages.some((p) => p.next_page_token);
+  const exact = entriesOf(paged && key ? await find(true) : pages).filter((e) => e.key === key);
+  const records = key ? await readFinished({ pool, tenant, key }) : {};
+  const ended = key ? await scanFinished({ pool, tenant, key_prefix: key, page_size }, wanted) : {};
+  const entries = [...exact, ...entriesOf(pages).filter((e) => e.key !== key)];
+  // A dead letter has a record too, and so has the previous run of a job that is queued again.
+  const finished = [...records.jobs ?? [], ...(ended.jobs ?? []).filter((j) => j.key !== key)]
+    .filter((j) => !entries.some((e) => e.tenant === j.tenant && e.key === j.key));
+  // `more` names the lists to page through. It has only those that are known to have a match.
+  const states = new Set(entries.map(stateOf));
+  const views = { queued: states.has("QUEUED"), running: states.has("CLAIMED"), dead: states.has("DEAD"), finished: ended.jobs?.length > 0 };
+  const more = (paged || ended.next_page_token) && Object.keys(views).filter((view) => views[view]);
+  return { entries, more, finished, records };
 }
 
 // searchScope searches each of the user's tenants, if the route names none. `tenant` is the first that has more matches.
 async function searchScope(route, wanted) {
   const results = [];
   for (const tenant of !route.tenant && tenantScope()?.tenants || [route.tenant]) {
-    if (wanted()) results.push({ ...await search({ ...route, tenant }), tenant });
+    if (wanted()) results.push({ ...await search({ ...route, tenant }, wanted), tenant });
   }
   const entries = results.flatMap((r) => r.entries).sort((a, b) => (b.key === route.key) - (a.key === route.key));
   return { ...results.find((r) => r.more), entries, finished: results.flatMap((r) => r.finished), records: results[0]?.records };
@@ -113,8 +121,8 @@ export function listView(pool, { route, found, policies }, act) {
       h("span", { class: "buttons" }, route.view === "dead" && found?.entries && redriveAllButtons(pool.pool, deadFilter(route), found.entries, Boolean(route.page || found.next_page_token)),
         h("button", { type: "button", class: "chip", "data-key": "refresh", onclick: act.reload }, "Refresh"))),
     !found ? h("p", { class: "none" }, "Loading…") : found.failure ? h("p", { class: "trouble", role: "alert" }, found.failure) : list.table(pool.pool, list.title, found, none, route),
-    found?.more && h("p", { class: "note" }, "More jobs start with this text. Page through the ",
-      ["queued", "running", "dead"].map((view, i) => [["", ", ", " or "][i], h("a", { class: "link", href: inPool(view, { key: route.key, tenant: found.tenant }) }, view)]), " jobs."),
+    found?.more && h("p", { class: "note" }, "More jobs match. Page through the ",
+      found.more.map((view, i, all) => [i > 0 && (i < all.length - 1 ? ", " : " or "), h("a", { class: "link", href: inPool(view, { key: route.key, tenant: found.tenant }) }, view)]), " jobs."),
     pager(route.page, found?.next_page_token));
 }
 

@@ -53,7 +53,7 @@ async function look() {
     else if (!loading && (seen.route.view === "job" || closely && seen.found?.live)) await load(seen.found);
     await (tenantScope() ? refreshTenant() : lookCloser(closely));
     if (!isLeaderless()) markCurrent();
-    if (!needsAdminToken()) loginError.textContent = "";
+    loginError.textContent = hasToken() && needsAdminToken() ? "The previous token was rejected." : "";
   } catch (failure) {
     trouble(failure);
   }
@@ -184,7 +184,7 @@ const actions = {
 function show() {
   document.getElementById("now").replaceChildren(...now());
   document.getElementById("sign-out").hidden = !hasToken() || needsAdminToken();
-  document.getElementById("sign-in").hidden = !needsAdminToken();
+  Object.assign(document.getElementById("sign-in"), { hidden: !locked && !needsAdminToken(), textContent: locked ? "Sign in" : "Sign in to make changes" });
   document.getElementById("login-help").hidden = !needsAdminToken();
   become(document.getElementById("main"), h("main", {}, seen.health && view(seen, actions)));
   if (!locked) showTenant(seen.route, openPool(), seen.policies?.get(seen.pool));
@@ -203,23 +203,16 @@ function now() {
   ].filter(Boolean);
 }
 
-document.querySelector("#login form").onsubmit = (event) => {
-  event.preventDefault(); // the default would close the dialog after a bad token has reopened it
-  login.close();
-  const field = document.getElementById("token");
-  setToken(field.value);
-  field.value = "";
-  locked = false;
-  loaded = "";
-  loads++;
-  Object.assign(seen, { health: null, found: null, policies: null, unpolled: new Map(), ...unseen() }); // the new token may see less
-  loginError.textContent = "The previous token was rejected.";
-  look();
-};
-login.oncancel = (event) => { if (locked) event.preventDefault(); };
+// switchToken reloads the page, so that nothing remains of what the last token could see.
+function switchToken(token) {
+  setToken(token);
+  location.reload();
+}
+
+document.querySelector("#login form").onsubmit = () => switchToken(document.getElementById("token").value);
 document.getElementById("sign-in").onclick = () => login.showModal();
 document.onvisibilitychange = look;
-document.getElementById("sign-out").onclick = () => { setToken(""); location.reload(); };
+document.getElementById("sign-out").onclick = () => switchToken("");
 document.querySelector(".skip").onclick = (event) => { // following the link would replace the route in the URL fragment
   event.preventDefault();
   document.getElementById("main").focus();

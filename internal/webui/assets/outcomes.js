@@ -1,6 +1,7 @@
 // How a pool's permits ended, and why its jobs are retried. Like grants, these counts include each job of a batch.
 
 import { h } from "./dom.js";
+import { pastPermits } from "./history.js";
 import { inPool } from "./route.js";
 import { count, noun, number, percent, plural, seconds, span } from "./words.js";
 
@@ -49,21 +50,41 @@ function succeeding(samples) {
   return samples.findLastIndex((s) => number(s.outcomes?.done) > 0) > samples.findLastIndex(bad);
 }
 
-// withoutSuccess returns for how many seconds permits have been held while none succeeded, or 0 if that is not long. A call that
-// hangs has no outcome until it times out, so this is its only sign.
-function withoutSuccess(samples, oldestPermit) {
-  const since = samples.slice(samples.findLastIndex((s) => number(s.outcomes?.done) > 0) + 1), sum = (some) => some.reduce((n, s) => n + seconds(s.interval), 0);
-  const time = Math.min(sum(since), seconds(oldestPermit?.held_for) ?? 0);
-  return since.length >= recentSamples && time >= sum(since.slice(-recentSamples)) ? time : 0;
+// replacedSlowly reports whether permits have been held for `shortestHang` of the last 30 s, and `endings` in `window` seconds are
+// so few that each was held about that long. Calls that hang time out and are replaced, so the age of the running ones is not
+// enough: it starts from 0 after each timeout. `past` is from pastPermits.
+function replacedSlowly(past, endings, window) {
+  const now = past.at(-1), recent = past.filter((s) => s.time >= now.time - 2 * shortestHang), busy = recent.filter((s) => s.active > 0);
+  const held = now?.active > 0 && now.time - busy[0].time >= shortestHang && 2 * busy.length >= recent.length;
+  return held && endings * shortestHang <= Math.max(...busy.map((s) => s.active)) * window;
 }
 
-// stuckLanes returns the lanes in which every permit is much older than their recent successes suggest, with the youngest one's age.
-// Other lanes' successes hide those from withoutSuccess. It needs all of a lane's permits to be among the oldest.
+const allEndings = (outcomes) => countOf(outcomes, Object.keys(outcomeColors));
+
+// withoutSuccess returns for how many seconds permits have been held while none succeeded, or 0 if that is not long. A call that
+// hangs has no outcome until it times out, so this is its only sign.
+function withoutSuccess(pool, samples, oldestPermit) {
+  const since = samples.slice(samples.findLastIndex((s) => number(s.outcomes?.done) > 0) + 1), sum = (some) => some.reduce((n, s) => n + seconds(s.interval), 0);
+  if (since.length < recentSamples) return 0;
+  const recent = since.slice(-recentSamples), time = Math.min(sum(since), seconds(oldestPermit?.held_for) ?? 0);
+  const past = pastPermits(pool.pool, sum(since)), ended = recent.reduce((n, s) => n + allEndings(s.outcomes), 0);
+  if (replacedSlowly(past, ended, shortestHang)) return Math.max(time, past.at(-1).time - past.find((s) => s.active > 0).time);
+  return time >= sum(recent) ? time : 0;
+}
+
+// stuckLanes returns a sentence for each lane whose work takes much longer than its recent successes suggest.
+// Other lanes' successes hide those from withoutSuccess. Either a minute has passed in which calls only timed out, or all of the
+// lane's permits are old, which is known only if they are among the pool's oldest.
 function stuckLanes(pool, traffic, oldest) {
   return (pool.lanes ?? []).flatMap(({ lane, active }) => {
     const ages = oldest.filter((p) => p.lane === lane).map((p) => seconds(p.held_for)), age = Math.min(...ages);
-    const perSecond = number(traffic?.outcomes?.find((l) => l.lane === lane)?.last_15_minutes?.done) / 900;
-    return ages.length > 0 && ages.length >= number(active) && age >= shortestHang && age * perSecond > 3 * ages.length ? [{ lane, age }] : [];
+    const { last_minute: minute, last_15_minutes: long } = traffic?.outcomes?.find((l) => l.lane === lane) ?? {};
+    const perSecond = number(long?.done) / 900;
+    if (ages.length > 0 && ages.length >= number(active) && age >= shortestHang && age * perSecond > 3 * ages.length) {
+      return [`All work in lane ${lane} has been running for ${span(age)}.`];
+    }
+    const timesOut = countOf(minute, failures) > 0 && replacedSlowly(pastPermits(pool.pool, 60, lane), allEndings(minute), 60);
+    return timesOut && !number(minute.done) && 60 * perSecond > 3 ? [`Work in lane ${lane} is running, but nothing there has succeeded in the last minute.`] : [];
   });
 }
 
@@ -87,19 +108,19 @@ export function headline(traffic, e, when, { pool, paused, oldestPermits }) {
   const failing = failedLanes(pool), retrying = total("retrying"), throttledJobs = retrying - total("failed");
   // A long run is no news, unless other work waits or earlier attempts failed.
   const suspect = retrying + total("depth") > 0 || pool.held?.length > 0 || samples.some((s) => countOf(s.outcomes, failures) > 0);
-  const stuck = suspect && withoutSuccess(samples, oldestPermits[0]), hung = suspect && !stuck ? stuckLanes(pool, traffic, oldestPermits) : [];
-  if (!e.throttled && !failed && !retrying && !stuck && hung.length === 0) return null;
+  const stuck = suspect && withoutSuccess(pool, samples, oldestPermits[0]);
+  const hung = stuck ? [`Work is running, but nothing has succeeded for ${span(stuck)}.`] : suspect ? stuckLanes(pool, traffic, oldestPermits) : [];
+  if (!e.throttled && !failed && !retrying && hung.length === 0) return null;
   const outage = refusingFor(samples, paused);
   const over = !paused && !retrying && succeeding(samples);
   const alarmed = e.throttled + failed > 0 && e.throttled + failed >= alarming * e.attempts;
   const severe = outage > 0 || e.refusedLanes.length > 0 || !over && alarmed || retrying > 0 && !e.done;
   return h("p", { class: severe ? "outcomes severe" : "outcomes", "data-key": "outcomes" },
+    hung.map((words) => h("strong", {}, words, " If it should be quicker, the provider or the handler hangs. ", link("permits", {}, "See what runs"), " ")),
     outage > 0 && h("strong", {}, `The provider is refusing: nothing has succeeded for ${span(outage)}. `),
     !outage && e.refusedLanes.length > 0 && h("strong", {}, `The provider is refusing ${noun(e.refusedLanes.length, "lane")} ${e.refusedLanes.join(", ")}: nothing there has succeeded. `),
-    stuck > 0 && h("strong", {}, `Work is running, but nothing has succeeded for ${span(stuck)}. If it should be quicker, the provider or the handler hangs. `, link("permits", {}, "See what runs"), " "),
-    hung.map((l) => h("strong", {}, `All work in lane ${l.lane} has been running for ${span(l.age)}. If it should be quicker, the provider or the handler hangs. `, link("permits", {}, "See what runs"), " ")),
     failing.slice(0, mostLanes).map(failedLine),
     e.throttled > 0 && [h("b", {}, `The provider returned 429 for ${share(e.throttled)}`), ` ${when}, in ${noun(e.throttledLanes.length, "lane")} ${e.throttledLanes.join(", ")}. `],
-    !e.throttled && throttledJobs > 0 && [link("queued", { retrying: "yes" }, plural(throttledJobs, "job")), " will be retried after a 429. "],
+    throttledJobs > 0 && [link("queued", { retrying: "yes" }, plural(throttledJobs, "job")), " will be retried after a 429. "],
     failed > 0 && [h("b", {}, `${share(failed)} failed`), ` ${when}`, failed > e.failed && ` (${failures.filter((name) => e[name]).map((name) => `${count(e[name])} ${name}`).join(", ")})`, "."]);
 }

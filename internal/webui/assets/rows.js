@@ -9,7 +9,7 @@ import { cancelButton, redriveButton, revokeButton, revokeWorkerButton } from ".
 
 const states = { QUEUED: ["queued", ""], CLAIMED: ["running", "good"], DEAD: ["dead", "bad"] };
 export const stateOf = (entry) => short(entry.state, "ENTRY_STATE_");
-export const stateTag = (entry) => h("span", { class: "tag " + states[stateOf(entry)][1] }, states[stateOf(entry)][0]);
+export const stateTag = (entry) => h("span", { class: "tag " + states[stateOf(entry)][1] }, entry.snoozed ? "snoozed" : states[stateOf(entry)][0]);
 
 export const jobLink = (tenant, key) => h("a", { class: "link", href: inPool("job", { tenant, key }) }, h("bdi", {}, key));
 export const time = (timestamp) => h("time", { datetime: timestamp, title: timestamp }, moment(timestamp));
@@ -17,15 +17,16 @@ export const text = (value) => value ? h("bdi", {}, value) : "–";
 export const outcome = (attempt) => short(attempt.outcome, "OUTCOME_");
 
 // failureCode shows the code of one of a job's attempts. Lists filter by the last code, so only that one is a link.
+// A snoozed job is not in the list of retrying jobs.
 export function failureCode({ failure_code: code }, entry) {
-  const state = stateOf(entry), retrying = state === "QUEUED" && number(entry.attempts) > 0;
+  const state = stateOf(entry), retrying = state === "QUEUED" && number(entry.attempts) > 0 && !entry.snoozed;
   if (!code || code !== last(entry).failure_code || !(retrying || state === "DEAD")) return text(code);
   const href = inPool(retrying ? "queued" : "dead", { code, tenant: tenantScope() && entry.tenant });
   return h("a", { class: "link quiet", href, title: `List the ${retrying ? "retrying" : "dead"} jobs with this code` }, h("bdi", {}, code));
 }
 
 // A dead row has no Cancel: for an occurrence of a recurring job, that would remove the job instead.
-export const jobButtons = (pool, e) => stateOf(e) === "DEAD" ? [redriveButton(pool, e)] : [e.fence && revokeButton(pool, e), cancelButton(pool, e)];
+export const jobButtons = (pool, e) => stateOf(e) === "DEAD" ? [redriveButton(pool, [e])] : [e.fence && revokeButton(pool, e), cancelButton(pool, e)];
 
 // runningFor is the job's running time when the list was fetched, since job lists do not refresh by themselves.
 const runningFor = (e) => e.seen_at ? span(Math.max(0, e.seen_at - Date.parse(e.claimed_at)) / 1000) : "–";
@@ -36,7 +37,8 @@ const jobColumns = {
   state: stateTag,
   tenant: (e) => tenantLink(e.tenant),
   lane: (e) => e.lane,
-  due: (e) => [time(e.due_at), e.group_paused && [" ", h("span", { class: "tag warn" }, "group ", text(e.group), " paused")],
+  due: (e, names) => [time(e.due_at), e.snoozed && !names.includes("state") && [" ", stateTag(e)],
+    e.group_paused && [" ", h("span", { class: "tag warn" }, "group ", text(e.group), " paused")],
     e.stopped_by && [" ", h("span", { class: "tag bad" }, "waits for dead job ", text(e.stopped_by))]],
   "running for": runningFor,
   died: (e) => [time(e.died_at), e.stops_order && [" ", h("span", { class: "tag bad" }, `stops ${plural(e.successors, "job")}`)]],
@@ -48,8 +50,13 @@ const jobColumns = {
 };
 
 export function jobTable(pool, caption, names, entries, none) {
-  // Occurrences of a recurring job share a key.
-  const rows = entries.map((e) => ({ key: `${e.tenant} ${e.key} ${e.first_due_at}`, cells: names.map((name) => jobColumns[name](e)), buttons: jobButtons(pool, e) }));
+  // Occurrences of a recurring job share a key. The API cannot select one of them, so the first dead one has the button for all.
+  const buttons = (e) => {
+    if (stateOf(e) !== "DEAD") return jobButtons(pool, e);
+    const runs = entries.filter((other) => stateOf(other) === "DEAD" && other.tenant === e.tenant && other.key === e.key);
+    return e === runs[0] ? [redriveButton(pool, runs)] : [];
+  };
+  const rows = entries.map((e) => ({ key: `${e.tenant} ${e.key} ${e.first_due_at}`, cells: names.map((name) => jobColumns[name](e, names)), buttons: buttons(e) }));
   return withButtons(caption, names.map((name) => ({ name })), rows, none);
 }
 

@@ -107,7 +107,7 @@ function standing(t) {
       h("div", {}, h("dt", {}, "jobs"), h("dd", {}, count(t.entries))),
       number(t.debt) > 0 && h("div", {}, h("dt", {}, "over cap by"), h("dd", { class: "bad" }, count(t.debt)))),
     h("p", {}, t.paused && h("span", { class: "tag bad" }, "paused"), "Settings come from ", s.plan && ["plan ", h("b", {}, s.plan), " and "], source[short(t.source, "SOURCE_")] ?? "an unknown source", "."),
-    h("div", { class: "buttons" }, number(t.entries) > 0 && ["queued", "running", "dead"].map((view) => h("a", { class: "chip", href: inPool(view, { tenant: open.name }) }, view, " jobs")),
+    h("div", { class: "buttons" }, number(t.entries) > 0 && h("a", { class: "chip", href: inPool("search", { tenant: open.name }) }, "See its jobs"),
       pauseButton(open.pool, { tenant: open.name }, t.paused), deleteButton(open.pool, open.name)));
 }
 

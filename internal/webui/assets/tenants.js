@@ -70,7 +70,7 @@ const columns = [
   { name: "quota used", class: "quotas", needs: (t) => t.buckets, cell: (t) => h("ul", { class: "gauges" }, t.buckets.map((b) => used(b, t.own))) },
   { name: "permits", class: "n", cell: (t) => h("span", {}, permits(t), t.own?.max_active && [" ", ownTag()]) },
   { name: "callers waiting", class: "n", cell: (t) => h("span", { class: number(t.waiting) ? "warn" : null }, count(t.waiting)) },
-  { name: "jobs", class: "n", cell: (t) => number(t.entries) ? h("a", { class: "link quiet", href: inPool("queued", { tenant: t.share.id }) }, count(t.entries)) : "0" },
+  { name: "jobs", class: "n", cell: (t) => number(t.entries) ? h("a", { class: "link quiet", href: inPool("search", { tenant: t.share.id }) }, count(t.entries)) : "0" },
 ];
 
 // otherOwn marks the tenant's own settings that have no column.

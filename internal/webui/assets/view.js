@@ -71,14 +71,15 @@ const heldCount = (p) => (p.held ?? []).reduce((n, r) => n + number(r.tenants), 
 function card(p, seen, chosen) {
   const { route } = seen, traffic = seen.traffic.get(p.pool), failing = failedLanes(p);
   const link = (view, attributes, ...words) => h("a", { ...attributes, href: href({ pool: p.pool, view }) }, words);
+  const linkIfAny = (n, view, attributes, ...words) => number(n) > 0 ? link(view, attributes, words) : h("span", attributes, words);
   const held = heldCount(p);
   return h("div", { class: chosen ? "card chosen" : "card", "data-key": p.pool, "data-pool": p.pool },
     h("span", { class: "card-head" }, h("a", { href: href({ pool: p.pool, period: route.period }), "aria-current": chosen && "true" }, p.pool), refusedTag(traffic)),
     !tenantScope() && rates(traffic),
     !tenantScope() && h("span", { class: "facts" },
-      link("permits", { "data-field": "active" }, h("b", {}, count(p.active)), p.max_active === undefined ? noun(p.active, " permit") : ` of ${plural(p.max_active, "permit")}`),
-      link("queued", { title: "Queued and running jobs" }, h("b", {}, count(p.entries)), noun(p.entries, " job")),
-      link("dead", { class: number(p.dead) ? "bad" : "" }, h("b", {}, count(p.dead)), " dead"),
+      linkIfAny(p.active, "permits", { "data-field": "active" }, h("b", {}, count(p.active)), p.max_active === undefined ? noun(p.active, " permit") : ` of ${plural(p.max_active, "permit")}`),
+      linkIfAny(p.entries, "search", { title: "Queued and running jobs" }, h("b", {}, count(p.entries)), noun(p.entries, " job")),
+      linkIfAny(p.dead, "dead", { class: number(p.dead) ? "bad" : "" }, h("b", {}, count(p.dead)), " dead"),
       failing.length > 0 && h("a", { class: "bad", "data-field": "failed", href: href({ pool: p.pool, view: "queued", ...failing.length > 1 ? { retrying: "yes" } : failedJobs(failing[0]) }) },
         h("b", {}, count(failing.reduce((n, l) => n + number(l.failed), 0))), " failed", failing[0].failure_code && [": ", h("bdi", {}, failing[0].failure_code)]),
       seen.unpolled.get(p.pool)?.length > 0 && link("workers", { class: "bad", "data-field": "unpolled" }, h("b", {}, "no worker")),
