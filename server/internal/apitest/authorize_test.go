@@ -61,8 +61,8 @@ func TestEveryRPCAgainstEveryRole(t *testing.T) {
 		"sms-reader":      {members + policyRead, ""},
 		"billing":         {work + tenantRead + poolRead + members + " Session UpdateTenant SetBillingPeriod", ""},
 		"sms-billing":     {members + " Session", ""},
-		"producer":        {tenantRead + members + change + " Schedule", ""},
-		"tenant-producer": {members, tenantRead + change + " Schedule"},
+		"producer":        {tenantRead + members + change + " Schedule Publish", ""},
+		"tenant-producer": {members, tenantRead + change + " Schedule Publish"},
 		"operator":        {tenantRead + poolRead + policyRead + members + operate + " RevokePermits", ""},
 		"tenant-operator": {members + " RevokePermits", tenantRead + operate}, // the request names no permit
 		"sms-operator":    {members + policyRead, ""},

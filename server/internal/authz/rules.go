@@ -64,7 +64,7 @@ var rules = map[string]Rule{
 	admitv1.SessionService_Session_FullMethodName:        work,
 	admitv1alpha1.ShareService_LeaseShare_FullMethodName: work,
 
-	admitv1.EventService_Publish_FullMethodName:        work,
+	admitv1.EventService_Publish_FullMethodName:        schedule, // an outbox has both jobs and events
 	admitv1.EventService_CommitOffset_FullMethodName:   work,
 	admitv1.EventService_DeleteConsumer_FullMethodName: deleteConsumer,
 	admitv1.EventService_WatchEvents_FullMethodName:    read,
