@@ -5,6 +5,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"strings"
 	"sync/atomic"
 	"testing"
 
@@ -81,4 +82,23 @@ func (p *embeddedProxy) ledgerBy(by ...string) (rows []*admitv1.UsageRow) {
 		rows = append(rows, r)
 	}
 	return rows
+}
+
+// A proxy checks its policy file against its routes, whether a signal or a caller applies it.
+func TestProxyRefusesAnApplyThatItsRoutesCannotCount(t *testing.T) {
+	t.Parallel()
+	p := startEmbeddedProxyWith(t, "pools: [{name: p}]", "", "--pool", "p", "--target", "http://127.0.0.1:1")
+	file := filepath.Join(p.dir, "policy-file.yaml")
+	for policy, refusal := range map[string]string{
+		"pools: [{name: p, buckets: [{name: per-user, scope: KEY, key: user, capacity: 3, refill: 3, period: 1h}]}]": "per-user",
+		"pools: [{name: p, max_active: 2}]": "",
+	} {
+		if err := os.WriteFile(file, []byte(policy), 0o600); err != nil {
+			t.Fatal(err)
+		}
+		out, err := exec.Command(harness.Binary(t, "admitctl"), "--addr", p.node, "policy", "apply", file).CombinedOutput()
+		if (err != nil) != (refusal != "") || !strings.Contains(string(out), refusal) {
+			t.Errorf("%s: got %v: %s", policy, err, out)
+		}
+	}
 }

@@ -97,6 +97,7 @@ func runProxy(ctx context.Context, cfg config.Proxy, load func() (config.Proxy, 
 		return proxy.Run(ctx, served, log, func(p *proxy.Proxy) {
 			if n != nil {
 				p.WatchReload(reload.Policy, func() bool { return n.PolicyFileError() != nil })
+				n.CheckPolicyFileWith(func() error { return checkRoutesFitPolicy(cfg.PolicyFile, p.Routes()) })
 			}
 			go onSIGHUP(func() {
 				if n != nil { // apply the policy first, because a new route may need a new pool
@@ -145,22 +146,22 @@ func checkStart(cfg config.Proxy) error {
 
 // checkEmbeddedNode checks the node's settings, and the routes against its policy file.
 func checkEmbeddedNode(cfg config.Proxy) error {
-	return errors.Join(node.Check(cfg.Node()), checkRoutesFitPolicy(cfg))
+	return errors.Join(node.Check(cfg.Node()), checkRoutesFitPolicy(cfg.PolicyFile, cfg.Routes))
 }
 
-func checkRoutesFitPolicy(cfg config.Proxy) (wrong error) {
-	loaded, _ := node.LoadPolicy(cfg.PolicyFile) // the node reports the error
+func checkRoutesFitPolicy(file string, routes []proxy.Route) (wrong error) {
+	loaded, _ := node.LoadPolicy(file) // the node reports the error
 	meters := map[string][]string{}
 	for _, pool := range loaded.Pools {
 		for _, b := range pool.Buckets {
 			meters[pool.Name] = append(meters[pool.Name], b.Meter)
 		}
 	}
-	for _, r := range cfg.Routes {
+	for _, r := range routes {
 		wrong = errors.Join(wrong, r.CheckPrices(meters[r.Pool]))
 	}
-	if cfg.PolicyFile != "" { // without one, the stored policy may be any
-		wrong = errors.Join(wrong, proxy.CheckCountable(policy.ToProto(loaded), cfg.Routes))
+	if file != "" { // without one, the stored policy may be any
+		wrong = errors.Join(wrong, proxy.CheckCountable(policy.ToProto(loaded), routes))
 	}
 	return wrong
 }
@@ -172,7 +173,7 @@ func reloadPolicy(ctx context.Context, p *proxy.Proxy, n *node.Node, running con
 	if err != nil || next.Validate() != nil || proxy.Check(next.Config) != nil {
 		next.Routes = p.Routes()
 	}
-	if err := checkRoutesFitPolicy(next); err != nil {
+	if err := checkRoutesFitPolicy(next.PolicyFile, next.Routes); err != nil {
 		n.ReportPolicyFile(fmt.Errorf("it does not fit the routes: %w", err))
 		return
 	}

@@ -58,6 +58,7 @@ type Node struct {
 	reloadFailed bool
 
 	policyFileFailure atomic.Pointer[policyFileFailure]
+	policyFileCheck   atomic.Pointer[func() error]
 	forcePolicyFile   bool
 
 	// onRunning ignores all calls but the first; see OnRunning.

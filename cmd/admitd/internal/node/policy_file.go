@@ -36,6 +36,9 @@ func ForcePolicyFile() Option {
 	return func(n *Node) { n.forcePolicyFile = true }
 }
 
+// CheckPolicyFileWith makes the node refuse a caller's apply of policy_file if check fails.
+func (n *Node) CheckPolicyFileWith(check func() error) { n.policyFileCheck.Store(&check) }
+
 func (n *Node) runsPolicyFile() bool {
 	return n.cfg.PolicyFile != "" && !n.cfg.Clustered() && !n.cfg.TestMode
 }
@@ -113,7 +116,11 @@ func (n *Node) vetPolicy(op *admission.ApplyPolicy) error {
 
 func (n *Node) checkIsPolicyFile(p admission.Policy) error {
 	file, err := LoadPolicy(n.cfg.PolicyFile)
-	if err == nil && samePolicy(file, p) {
+	same := err == nil && samePolicy(file, p)
+	if check := n.policyFileCheck.Load(); same && check != nil {
+		err = (*check)()
+	}
+	if same && err == nil {
 		return nil
 	}
 	fix := "put the change in that file and apply it, or start the node without policy_file"
