@@ -47,7 +47,8 @@ export const is = {
 
 export function check(name: string, value: unknown, { expected, test }: Rule): void {
   if (test(value)) return;
-  throw new TypeError(`${name} must be ${expected}, got ${name === 'token' ? typeof value : inspect(value)}`);
+  const secret = name === 'token' || (isObject(value) && 'token' in value); // such as options in the place of an address
+  throw new TypeError(`${name} must be ${expected}, got ${secret ? typeof value : inspect(value)}`);
 }
 
 export function checkOptions<T extends object>(options: T, rules: Rules<T>): void {

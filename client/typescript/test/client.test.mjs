@@ -102,6 +102,7 @@ test('bad input is an error', async (t) => {
   await assert.rejects(client.work('typo', assert.fail), { code: 'NOT_FOUND', reason: 'POOL_NOT_FOUND', metadata: { pool: 'typo' } });
   assert.throws(() => new Client([]), /invalid address/);
   assert.throws(() => new Client(node.address, { token: 'secret' }), /needs caCert/);
+  assert.throws(() => new Client({ token: 'secret' }), (error) => error instanceof TypeError && !error.message.includes('secret'));
   assert.throws(() => new Throttled(30), /must be an object/);
 });
 
