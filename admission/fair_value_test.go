@@ -119,6 +119,31 @@ func TestExplainCountsTheJobsAheadInAParkedQueue(t *testing.T) {
 	}
 }
 
+// Locks, routes and groups split the jobs that wait for one value into many queues.
+func TestExplainCountsTheOtherQueuesThatWaitForAValue(t *testing.T) {
+	for name, split := range map[string]func(*JobSpec){
+		"locks":  func(j *JobSpec) { j.LockKey = j.Key },
+		"routes": func(j *JobSpec) { j.Route = j.Key },
+		"groups": func(j *JobSpec) { j.Group = j.Key },
+	} {
+		for _, allTenants := range []bool{true, false} {
+			b := hostBucket(1)
+			b.AllTenants = allTenants
+			s := tell(t, PoolPolicy{Buckets: []BucketPolicy{b}})
+			for _, host := range []string{"y", "x"} {
+				for i := range 5 {
+					j := JobSpec{Tenant: "a", Key: fmt.Sprint(host, i), Relative: true, Keys: onHost(host)}
+					split(&j)
+					s.plan(j)
+				}
+			}
+			s.poll(9)
+			e := s.explain(ExplainQuery{Request: Acquire{Pool: "p", Tenant: "a"}, Key: "x4"})
+			want(t, "jobs ahead with "+name, e.Job.Ahead, 3)
+		}
+	}
+}
+
 // The lock is held whenever a token comes, and another user takes each token at once.
 func TestWorkThatNeedsALockAndABusyKeyRuns(t *testing.T) {
 	for _, allTenants := range []bool{true, false} {

@@ -287,7 +287,7 @@ type JobState struct {
 	// Ahead counts the jobs ahead of this one in its route (a sub-queue; a tenant's routes take turns).
 	// RoutesAhead counts the routes whose turn comes first, up to 1000. Both are 0 if nothing in the job's queue
 	// is due, the job waits for a retry, or its group is paused. If its queue is parked (see fair_park.go), it has no
-	// turn, so Ahead counts only that queue and RoutesAhead is 0.
+	// turn, so Ahead counts the older jobs that wait for the same limit, and RoutesAhead is 0.
 	Ahead       int64
 	RoutesAhead int64
 	// WaitsFor is the key of the ordered job that must run first, or empty. If it is set, Ahead counts the ordered jobs
@@ -370,7 +370,13 @@ func (x *dueIndex) turnOf(e *dueJob) (jobs, routes int64) {
 		return int64(x.queued.Count(x.queued.seek(q.front, q.start()), x.queued.seek(q.back, q.key(e.place()))))
 	}
 	if e.queue.parked() {
-		return aheadIn(e.queue), 0
+		jobs = aheadIn(e.queue)
+		for _, q := range r.flow.parkedQueues[:min(len(r.flow.parkedQueues), maxRoutesAhead)] {
+			if q != e.queue && q.waitsWith(e.queue) {
+				jobs += aheadIn(q)
+			}
+		}
+		return jobs, 0
 	}
 	for _, q := range r.ready[:min(len(r.ready), maxRoutesAhead)] {
 		jobs += aheadIn(q)
@@ -379,6 +385,18 @@ func (x *dueIndex) turnOf(e *dueJob) (jobs, routes int64) {
 		routes++
 	}
 	return jobs, routes
+}
+
+// waitsWith reports whether two parked queues of a flow wait for the same lock, key value or limit of their tenant.
+func (q *queue) waitsWith(o *queue) bool {
+	a, b := q.row.parking, o.row.parking
+	if q.keys.follows || o.keys.follows || a.onKey() != b.onKey() {
+		return false
+	}
+	if !a.onKey() { // the parking of an all_tenants value does not name its key
+		return q.keys.keys == o.keys.keys
+	}
+	return q.keyLineItem(a).tenantKey == o.keyLineItem(b).tenantKey
 }
 
 func (s *State) explainPermit(e *Explanation, t Token) *Error {

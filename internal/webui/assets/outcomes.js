@@ -12,6 +12,7 @@ export const failures = ["failed", "dead", "expired", "revoked"];
 const alarming = 0.3; // as in the alert AdmitProviderRefusing
 const recentSamples = 3; // 15 s
 const shortestHang = 15; // seconds
+const slowCall = 3; // seconds; well below the usual timeouts, because a short window holds an uneven number of them
 const mostLanes = 3; // how many lanes' failures the headline names
 
 export const countOf = (outcomes, names) => names.reduce((n, name) => n + number(outcomes?.[name]), 0);
@@ -51,12 +52,12 @@ function succeeding(samples) {
 }
 
 // replacedSlowly reports whether permits have been held for `shortestHang` of the last 30 s, and `endings` in `window` seconds are
-// so few that each was held about that long. Calls that hang time out and are replaced, so the age of the running ones is not
+// so few that each was held for `slowCall`. Calls that hang time out and are replaced, so the age of the running ones is not
 // enough: it starts from 0 after each timeout. `past` is from pastPermits.
 function replacedSlowly(past, endings, window) {
   const now = past.at(-1), recent = past.filter((s) => s.time >= now.time - 2 * shortestHang), busy = recent.filter((s) => s.active > 0);
   const held = now?.active > 0 && now.time - busy[0].time >= shortestHang && 2 * busy.length >= recent.length;
-  return held && endings * shortestHang <= Math.max(...busy.map((s) => s.active)) * window;
+  return held && endings * slowCall <= Math.max(...busy.map((s) => s.active)) * window;
 }
 
 const allEndings = (outcomes) => countOf(outcomes, Object.keys(outcomeColors));

@@ -880,7 +880,7 @@ type EntryStanding struct {
 	DueIn *durationpb.Duration `protobuf:"bytes,2,opt,name=due_in,json=dueIn,proto3" json:"due_in,omitempty"`
 	// Once due, the jobs ahead in its route, counted over at most 1000 of its queues. 0
 	// while its group is paused. While it is parked (out of the fair queue until a limit has
-	// room), only the jobs of its own queue count, which have the same group, cost and keys.
+	// room), the tenant's older jobs that wait for the same limit count instead.
 	Ahead int64 `protobuf:"varint,3,opt,name=ahead,proto3" json:"ahead,omitempty"`
 	// Once due, the tenant's routes ahead in its lane, counted up to 1000. 0 while its
 	// group is paused or it is parked.
