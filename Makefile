@@ -56,10 +56,12 @@ MAPPERS := raftstore/internal/format/mapper/mapper_gen.go
 generators:
 	@for tool in protoc-gen-go protoc-gen-go-grpc protoc-gen-go-vtproto goverter; do tools/go-tool.sh $$tool >/dev/null || exit 1; done
 
-generate: generators ## regenerate the protobuf code, the storage mappers and the policy schema
+generate: generators ## regenerate the protobuf code, the storage mappers, the policy schema and the references
 	$(BUF) generate
 	go generate ./$(dir $(MAPPERS)) ./internal/policy
 	$(call each-sdk,generate)
+	$(MAKE) build
+	$(PYTHON_TOOL) tools/docs/references.py
 
 generate-check: generators
 	@out=$$(mktemp -d) && trap 'rm -rf "$$out"' EXIT && \
@@ -67,6 +69,8 @@ generate-check: generators
 	@old=$$(mktemp) && cp $(MAPPERS) "$$old" && trap 'cp "$$old" $(MAPPERS); rm "$$old"' EXIT && \
 	go generate ./$(dir $(MAPPERS)) && cmp "$$old" $(MAPPERS)
 	$(call each-sdk,generate-check)
+	$(MAKE) build
+	$(PYTHON_TOOL) tools/docs/references.py --check
 
 api-check:
 	@test -d "$(RELEASE_DIR)" || { echo "RELEASE_DIR is not set: run tools/releases.sh last make api-check"; exit 1; }

@@ -20,7 +20,7 @@ def _item(label: str, comment: str) -> str:
 
 
 def markdown(protos: Protos) -> str:
-    lines = ['Download the <a href="../openapi.json">OpenAPI file</a> of the HTTP API.']
+    lines = []
     for service in protos.services():
         lines += [f"## {service.name}", protos.comment(service)]
         for method in service.methods:

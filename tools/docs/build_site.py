@@ -9,22 +9,19 @@ from tempfile import TemporaryDirectory
 from openapi_spec_validator import validate
 from sphinx.cmd.build import build_main
 
-import api_reference
 import code_references
 import openapi
-from pages import ROOT, stage
+from pages import GENERATED, ROOT, stage
 from protos import Protos
 
 SITE = ROOT / "site"
+DOWNLOAD = 'Download the <a href="../openapi.json">OpenAPI file</a> of the HTTP API.'
 
 
 def main() -> int:
     protos, version = Protos(), (ROOT / "VERSION").read_text().strip()
     validate(spec := openapi.describe(protos, version))
     generated = {
-        "api": api_reference.markdown(protos),
-        "admitd": code_references.commands("admitd"),
-        "admitctl": code_references.commands("admitctl"),
         "python": code_references.python(),
         "typescript": code_references.typescript(),
         "go": code_references.go(),
@@ -36,7 +33,9 @@ def main() -> int:
         stage(Path(source))
         for name, text in generated.items():
             page = Path(source, "reference", f"{name}.md")
-            page.write_text(page.read_text().partition("<!-- generated -->")[0] + text)
+            page.write_text(page.read_text().partition(GENERATED)[0] + text)
+        api = Path(source, "reference/api.md")
+        api.write_text(api.read_text().replace(GENERATED, DOWNLOAD))
         settings = ["--conf-dir", str(Path(__file__).parent), "--doctree-dir", cache, "--define", f"release={version}"]
         return build_main(["--quiet", "--fail-on-warning", *settings, source, str(SITE)])
 

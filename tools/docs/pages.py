@@ -13,6 +13,7 @@ from tabs import section_tabs
 ROOT = Path(__file__).resolve().parents[2]
 DOCS = ROOT / "docs"
 INDEX = DOCS / "README.md"
+GENERATED = "<!-- generated -->"  # a tool writes the rest of the page
 
 _CODE_OR_LINK = re.compile(r"(?ms)^ *```.*?^ *```|\[([^][]*)\]\(([^):#\s]+)(#[^)]*)?\)|`[^`]*`")
 _LANGUAGES = {"python": "Python", "js": "TypeScript", "go": "Go"}
