@@ -8,7 +8,7 @@ import (
 // roleShim runs a program with the token of the role that the pages name for its command.
 const roleShim = `#!/bin/sh
 case "$*" in
-producer.py* | schedule.py | progress.py | "due schedule"* | "due cancel"*) role=producer ;;
+producer.py* | schedule.py | progress.py | "jobs schedule"* | "jobs cancel"*) role=producer ;;
 worker.py) role=dispatcher ;;
 "tenant update"*) role=billing ;;
 *) role=operator ;;
