@@ -213,7 +213,7 @@ func TestOutboxHoldsTheSuccessorsOfARejectedRow(t *testing.T) {
 		UPDATE admit_outbox SET retry_at = now() WHERE key = 'ship'`)
 	o.drain(3)
 	o.requireEntries("orders", "a/charge", "a/ship", "b/ship", "d/ship")
-	if got := o.admitctl("explain", "orders", "--tenant", "a", "--key", "ship"); !strings.Contains(got, "ordered entry charge") {
+	if got := o.admitctl("explain", "orders", "--tenant", "a", "--key", "ship"); !strings.Contains(got, "ordered job charge") {
 		t.Errorf("the corrected row lost its place:\n%s", got)
 	}
 }

@@ -14,7 +14,7 @@ var helpGroups = []struct {
 }{
 	{"Policy Commands:", []string{"policy", "replay", "simulate", "tenant"}},
 	{"Permit Commands:", []string{"acquire", "exec", "permit", "release", "renew"}},
-	{"Job and Event Commands:", []string{"dead", "demand", "due", "events", "outbox", "work", "workers"}},
+	{"Job and Event Commands:", []string{"dead", "demand", "events", "jobs", "outbox", "work", "workers"}},
 	{"Troubleshooting Commands:", []string{"debug", "explain", "health", "shed", "top"}},
 	{"Pause and Resume Commands:", []string{"bucket", "group", "lane"}},
 	{"Billing Commands:", []string{"budgets", "ledger", "usage"}},

@@ -23,7 +23,7 @@ func (e *effects) oversized() {
 		warn := func(tenant, where string, was, is admission.BucketPolicy) bool {
 			shrinks := !is.Blocked && (!checked || was.Blocked || is.Capacity < was.Capacity)
 			if shrinks {
-				e.add(tenant, "due entries%s that cost more than %d in bucket %s become dead letters (NEVER_GRANTABLE)", where, is.Capacity, b.Name)
+				e.add(tenant, "jobs%s that cost more than %d in bucket %s become dead letters (NEVER_GRANTABLE)", where, is.Capacity, b.Name)
 			}
 			return shrinks
 		}

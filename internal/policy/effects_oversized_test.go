@@ -26,9 +26,9 @@ func TestEffectsWarnOfOversizedEntries(t *testing.T) {
 		entries int64
 		want    []string
 	}{
-		"capacity":         {build(90, 0, 70), 1, []string{": due entries that cost more than 90 in bucket shared"}},
-		"leave_tokens":     {build(100, 30, 70), 1, []string{": due entries of lane low that cost more than 70 in bucket shared"}},
-		"override removed": {build(100, 0, 0), 1, []string{"a: due entries that cost more than 50 in bucket own"}},
+		"capacity":         {build(90, 0, 70), 1, []string{": jobs that cost more than 90 in bucket shared"}},
+		"leave_tokens":     {build(100, 30, 70), 1, []string{": jobs of lane low that cost more than 70 in bucket shared"}},
+		"override removed": {build(100, 0, 0), 1, []string{"a: jobs that cost more than 50 in bucket own"}},
 		"raised":           {build(200, 30, 80), 1, nil},
 		"no entries":       {build(90, 0, 70), 0, nil},
 	} {

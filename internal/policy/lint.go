@@ -221,7 +221,7 @@ func (l *linter) yields(at string, rank int, y *admission.YieldPolicy) {
 		waiting = defaultWaiting
 	}
 	if y.Above >= entries+waiting {
-		l.say(at+".above", fmt.Sprintf("never reached: the pool holds at most %d entries and %d waiting requests", entries, waiting))
+		l.say(at+".above", fmt.Sprintf("never reached: the pool holds at most %d jobs and %d waiting requests", entries, waiting))
 	}
 }
 

@@ -15,7 +15,7 @@ import (
 
 // Schema describes a kind of file. A row is a message M, and the columns are its fields.
 type Schema[M proto.Message] struct {
-	// Noun is the plural name of the rows in error messages, such as "entries".
+	// Noun is the plural name of the rows in error messages, such as "jobs".
 	Noun string
 	// Key names a column that every file has. The first CSV line with this name, or an alias of it, as a cell is
 	// the header row.

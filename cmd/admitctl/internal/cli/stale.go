@@ -21,7 +21,7 @@ import (
 // staleReads are the commands to which AddStaleFlag adds --stale, because a node can serve them from its local
 // state. "cluster backup" defines its own --stale.
 var staleReads = []string{
-	"budgets", "dead list", "due finished", "due get", "due list", "explain", "health", "permit list",
+	"budgets", "dead list", "explain", "health", "jobs finished", "jobs get", "jobs list", "permit list",
 	"policy get", "policy history", "shed", "tenant get", "tenant list", "top", "usage",
 }
 

@@ -45,7 +45,7 @@ func checkEntry(e *admitv1.EntrySpec) error {
 	case e.GetDeadline() != nil && recurring:
 		return errors.New("deadline: cannot be combined with every or cadence; set only one")
 	case e.GetOrdered() && recurring:
-		return errors.New("ordered: cannot be combined with every or cadence, since a recurring entry never finishes; keep only lock_key")
+		return errors.New("ordered: cannot be combined with every or cadence, since a recurring job never finishes; keep only lock_key")
 	case e.GetOrdered() && e.GetLockKey() == "":
 		return errors.New("ordered: requires lock_key; add it or pass --lock")
 	case admitv1.CatchUp_name[int32(e.GetCatchUp())] == "":

@@ -95,7 +95,7 @@ func (a *app) deadListCommand() *cobra.Command {
 		Short: "List dead letters",
 		Long: `List dead letters by tenant and key. To retry a job, use "dead
 redrive" or schedule it again. Otherwise it is deleted after the pool's
-dead_retention. To see its failed attempts, use "due get" or -o json.
+dead_retention. To see its failed attempts, use "jobs get" or -o json.
 
 STOPS counts the ordered jobs that wait for a dead letter. It stays until you
 redrive or purge it, and a purge lets them run without it.`,

@@ -1,2 +1,2 @@
-// Package due has the commands that manage scheduled jobs (due entries) and dead letters.
+// Package due has the commands that manage scheduled jobs and dead letters.
 package due

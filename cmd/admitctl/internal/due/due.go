@@ -17,10 +17,10 @@ import (
 
 func (a *app) dueCommand() *cobra.Command {
 	cmd := &cobra.Command{
-		Use:     "due",
-		Aliases: []string{"jobs"},
-		Short:   "Schedule, show, list, run and cancel jobs (alias: jobs)",
-		Example: "  admitctl due schedule email --tenant acme --key welcome-1 --in 10m",
+		Use:     "jobs",
+		Aliases: []string{"due"},
+		Short:   "Schedule, show, list, run and cancel jobs",
+		Example: "  admitctl jobs schedule email --tenant acme --key welcome-1 --in 10m",
 	}
 	cmd.AddCommand(a.dueScheduleCommand(), a.dueListCommand(), a.dueGetCommand(), a.dueFinishedCommand(), a.dueRunCommand(), a.dueCancelCommand())
 	return cli.Group(cmd)
@@ -39,7 +39,7 @@ func (a *app) dueListCommand() *cobra.Command {
 		Use:     "list POOL",
 		Short:   "List queued and claimed jobs",
 		Long:    `List queued and claimed jobs, earliest due time first.`,
-		Example: "  admitctl due list email --tenant acme --before 2030-01-01T00:00:00Z",
+		Example: "  admitctl jobs list email --tenant acme --before 2030-01-01T00:00:00Z",
 		Args:    cobra.ExactArgs(1),
 	}
 	flags := cmd.Flags()
@@ -57,7 +57,7 @@ func (a *app) dueListCommand() *cobra.Command {
 		req := &admitv1.ListEntriesRequest{Pool: args[0], Tenant: f.Tenant, Lane: f.Lane, Group: group, KeyPrefix: keyPrefix, State: listedStates[state], Retrying: retrying}
 		req.FailureCode = failureCode
 		if state != "" && req.GetState() == admitv1.EntryState_ENTRY_STATE_UNSPECIFIED {
-			return &cli.UsageError{Problem: fmt.Sprintf(`--state: expected QUEUED or CLAIMED, got %q; "dead list" has the dead entries`, state)}
+			return &cli.UsageError{Problem: fmt.Sprintf(`--state: expected QUEUED or CLAIMED, got %q; "dead list" has the dead letters`, state)}
 		}
 		if f.Before != "" {
 			t, err := time.Parse(time.RFC3339Nano, f.Before)

@@ -22,8 +22,8 @@ With --all, cancel the queued, claimed and dead jobs that match every one of
 --tenant, --category, --group and --key-prefix that you give. Try --dry-run first.
 Workers go on claiming meanwhile, unless you pause the tenant, lane or group.
 Running it again is safe.`,
-		Example: `  admitctl due cancel email --tenant acme --key welcome-2
-  admitctl due cancel email --all --tenant acme --key-prefix newsletter/ --dry-run`,
+		Example: `  admitctl jobs cancel email --tenant acme --key welcome-2
+  admitctl jobs cancel email --all --tenant acme --key-prefix newsletter/ --dry-run`,
 		Args: cobra.ExactArgs(1),
 	}, a.cancelOne, a.cancelAll)
 }

@@ -18,7 +18,7 @@ func (a *app) dueGetCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:     "get POOL --tenant TENANT --key KEY",
 		Short:   "Show a due or dead-lettered job and its failed attempts",
-		Example: "  admitctl due get email --tenant acme --key welcome-1",
+		Example: "  admitctl jobs get email --tenant acme --key welcome-1",
 		Args:    cobra.ExactArgs(1),
 	}
 	nameEntry(cmd, &tenant, &key)

@@ -25,8 +25,8 @@ that are not due for months.
 
 Jobs that are due or running are left as they are. For dead letters, use "dead
 redrive". If you repeat the command, recurring jobs may run once more.`,
-		Example: `  admitctl due run email --tenant acme --key welcome-1
-  admitctl due run email --all --tenant acme --key-prefix sync/ --dry-run`,
+		Example: `  admitctl jobs run email --tenant acme --key welcome-1
+  admitctl jobs run email --all --tenant acme --key-prefix sync/ --dry-run`,
 		Args: cobra.ExactArgs(1),
 	}, a.runOne, a.runAll)
 }

@@ -22,7 +22,7 @@ import (
 
 // entrySchema describes a file of jobs. It is a variable so that tests can lower its limits.
 var entrySchema = bulk.Schema[*admitv1.EntrySpec]{
-	Noun:        "entries",
+	Noun:        "jobs",
 	Key:         "key",
 	JSONExample: `{"tenant": "acme", "key": "k1"}`,
 	CSVExample:  "tenant,key",

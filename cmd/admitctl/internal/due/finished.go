@@ -28,7 +28,7 @@ the pool sets "finished_jobs".
 
 WAITED is the time from when the job was first due until its last attempt began.
 THROTTLED counts its 429s. FAILURE-CODE is that of its last failed attempt.`,
-		Example: "  admitctl due finished email --key welcome-1",
+		Example: "  admitctl jobs finished email --key welcome-1",
 		Args:    cobra.ExactArgs(1),
 	}
 	cmd.Flags().StringVar(&req.Tenant, "tenant", "", "filter by tenant")

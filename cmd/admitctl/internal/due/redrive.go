@@ -139,7 +139,7 @@ func (a *app) inPages(
 		defer cancel()
 		n, next, err := call(timed, c, size)
 		if err != nil && total > 0 {
-			a.Say("%d entries were %s before the error", total, done)
+			a.Say("%d jobs were %s before the error", total, done)
 		}
 		total = n
 		return int(n), next, err

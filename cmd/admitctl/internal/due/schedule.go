@@ -49,7 +49,7 @@ func (a *app) dueScheduleCommand() *cobra.Command {
 	var f scheduleFlags
 	cmd := &cobra.Command{
 		Use:   "schedule POOL {--tenant TENANT --key KEY | -f FILE}",
-		Short: "Schedule due work",
+		Short: "Schedule a job, or many from a file",
 		Long: `Schedule one job from flags, or many from a file ("-" for stdin). The file is
 JSON Lines, or CSV with a header row. Both use the fields of the API's EntrySpec:
 
@@ -80,10 +80,10 @@ a token.
 
 --every is an interval and not cron: it knows no time zone or calendar. After
 missed runs, the oldest 64 run, or only the newest with --catch-up LATEST.`,
-		Example: `  admitctl due schedule email --tenant acme --key welcome-1 --category newsletter --in 10m
-  admitctl due schedule email --tenant acme --key nightly-digest --every 24h --catch-up LATEST
-  admitctl due schedule email --tenant acme --key receipt-7 --lock order-7 --ordered --max-hold 5m
-  admitctl due schedule email -f campaign.jsonl`,
+		Example: `  admitctl jobs schedule email --tenant acme --key welcome-1 --category newsletter --in 10m
+  admitctl jobs schedule email --tenant acme --key nightly-digest --every 24h --catch-up LATEST
+  admitctl jobs schedule email --tenant acme --key receipt-7 --lock order-7 --ordered --max-hold 5m
+  admitctl jobs schedule email -f campaign.jsonl`,
 		Args: cobra.ExactArgs(1),
 	}
 	flags := cmd.Flags()
@@ -229,11 +229,11 @@ func (a *app) sendBatch(
 		return nil, nil, inFile(err, batch)
 	}
 	if n := len(resp.GetResults()); n != len(batch) {
-		return nil, nil, fmt.Errorf("the node returned %d results for %d entries", n, len(batch))
+		return nil, nil, fmt.Errorf("the node returned %d results for %d jobs", n, len(batch))
 	}
 	for i, r := range resp.GetResults() {
 		if r.GetDead() {
-			a.Say("%swill not run: the entry is a dead letter, costs too much or is past its deadline; redrive it, or use a lower cost or a later deadline", batch[i].where)
+			a.Say("%swill not run: the job is a dead letter, costs too much or is past its deadline; redrive it, or use a lower cost or a later deadline", batch[i].where)
 		}
 		switch r.GetStatus() {
 		case admitv1.ScheduleResult_STATUS_SHED:
@@ -268,7 +268,7 @@ func (a *app) printScheduled(all *admitv1.ScheduleResponse) error {
 			}
 		}
 		if len(parts) == 0 {
-			parts = []string{"no entries"}
+			parts = []string{"no jobs"}
 		}
 		summary := strings.Join(parts, ", ")
 		if replayed > 0 {

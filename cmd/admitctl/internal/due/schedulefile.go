@@ -54,20 +54,20 @@ func (a *app) scheduleFile(ctx context.Context, pool string, f *scheduleFlags) e
 		err = s.checkCluster(s.clusterID(ctx), false)
 	}
 	if s.heldBack > 0 {
-		a.Say("%d entries were not sent, so that none overtakes an ordered entry that was shed or rejected", s.heldBack)
+		a.Say("%d jobs were not sent, so that none overtakes an ordered job that was shed or rejected", s.heldBack)
 	}
 	complete := s.accepted == file.Len() && err == nil
 	if closeErr := s.journal.close(complete); closeErr != nil && s.accepted > 0 {
-		a.Say("cannot keep track of the accepted entries, so the next run may repeat or skip them: %v", closeErr)
+		a.Say("cannot keep track of the accepted jobs, so the next run may repeat or skip them: %v", closeErr)
 	} else if !complete && s.accepted > 0 && f.requestID == "" {
-		a.Say("run the command again to send only the entries that were not accepted")
+		a.Say("run the command again to send only the jobs that were not accepted")
 	}
 	if s.skipped > 0 {
-		a.Say("skipped %d entries that an earlier run got accepted; --restart sends them again", s.skipped)
+		a.Say("skipped %d jobs that an earlier run got accepted; --restart sends them again", s.skipped)
 	}
 	if err != nil {
 		if n := len(s.all.GetResults()); n > 0 {
-			a.Say("%d entries were sent before the error", n)
+			a.Say("%d jobs were sent before the error", n)
 		}
 		return err
 	}
@@ -141,7 +141,7 @@ func (s *fileSender) send(ctx context.Context, file *entryFile) error {
 			return err
 		}
 		n := len(s.all.GetResults())
-		bar.At(float64(n)/float64(file.Len()), fmt.Sprintf("%d entries sent", n))
+		bar.At(float64(n)/float64(file.Len()), fmt.Sprintf("%d jobs sent", n))
 	}
 	return nil
 }

@@ -15,7 +15,7 @@ import (
 
 const shownExamples = 10
 
-// selection is the jobs that "due cancel" or "due run" acts on: one by its key, or all that match the filters.
+// selection is the jobs that "jobs cancel" or "jobs run" acts on: one by its key, or all that match the filters.
 type selection struct {
 	pool, tenant, key          string
 	category, group, keyPrefix string
@@ -56,11 +56,11 @@ func (s *selection) check(cmd *cobra.Command) error {
 	filtered := given("category") || given("group") || given("key-prefix")
 	switch {
 	case !s.all && (filtered || given("dry-run") || !given("tenant") || !given("key")):
-		return &cli.UsageError{Problem: "expected --tenant and --key for one entry, or --all with filters for many"}
+		return &cli.UsageError{Problem: "expected --tenant and --key for one job, or --all with filters for many"}
 	case !s.all:
 		return nil
 	case given("key"):
-		return &cli.UsageError{Problem: "--key: names one entry; remove --all, or use --key-prefix"}
+		return &cli.UsageError{Problem: "--key: names one job; remove --all, or use --key-prefix"}
 	case !filtered && !given("tenant"):
 		return &cli.UsageError{Problem: "--all: expected at least one of --tenant, --category, --group and --key-prefix"}
 	}

@@ -136,11 +136,11 @@ func TestLargeFileIsCheckedWhole(t *testing.T) {
 	}
 	text, _ := jsonLines(2499)
 	refused("stdin:4999: key: is required", strings.NewReader(text+"{}"))
-	refused("stdin:5000: the file exceeds the limit of 2500 entries", strings.NewReader(text+`{"key":"a"}`+"\n"+`{"key":"b"}`))
+	refused("stdin:5000: the file exceeds the limit of 2500 jobs", strings.NewReader(text+`{"key":"a"}`+"\n"+`{"key":"b"}`))
 	refused("the file exceeds the limit of 200000 bytes", strings.NewReader(text), endless('\n'))
 	refused("stdin:4999: the line exceeds the limit", strings.NewReader(text), endless(0))
 	refused("stdin: expected at most 4000 bytes", endless('k'))
-	refused("stdin:12: the file exceeds the limit of 10 entries", strings.NewReader("key\n"+strings.Repeat("k\n", 11)))
+	refused("stdin:12: the file exceeds the limit of 10 jobs", strings.NewReader("key\n"+strings.Repeat("k\n", 11)))
 	t.Setenv("TMPDIR", filepath.Join(os.TempDir(), "missing"))
 	refused("set TMPDIR", strings.NewReader(text))
 }

@@ -18,8 +18,8 @@ func (a *app) workCommand() *cobra.Command {
 	c := &child{app: a}
 	cmd := &cobra.Command{
 		Use:   "work POOL -- COMMAND [ARGUMENT...]",
-		Short: "Claim due work and run a command for each claim",
-		Long: `Claim due work and run a command for each claim until interrupted. Each claim is
+		Short: "Claim due jobs and run a command for each claim",
+		Long: `Claim due jobs and run a command for each claim until interrupted. Each claim is
 renewed while its command runs. The exit code sets the outcome, as for "admitctl
 exec", and failures are retried according to the policy. Exit code N gives the
 failure code exit.N.

@@ -86,7 +86,7 @@ func (a *app) applyPolicy(ctx context.Context, c *client.Client, req *admitv1.Ap
 			fmt.Fprintf(w, "%srevision %d, unchanged\n", would, resp.GetRevision())
 		}
 		for _, d := range resp.GetDraining() {
-			fmt.Fprintf(w, "%sdraining: %s, with %d permits and %d entries\n", would, drainText(d), d.GetPermits(), d.GetEntries())
+			fmt.Fprintf(w, "%sdraining: %s, with %d permits and %d jobs\n", would, drainText(d), d.GetPermits(), d.GetEntries())
 		}
 		for _, u := range resp.GetErased() {
 			fmt.Fprintf(w, "%serased: pool %s: %s\n", would, u.GetPool(), policy.ErasedText(u))

@@ -175,7 +175,7 @@ func (a *app) addDraining(ctx context.Context, c *client.Client, d *policyDiff, 
 			state = "is already draining"
 		}
 		d.Effects = append(d.Effects, policy.Effect{Pool: left.GetPool(), Text: fmt.Sprintf(
-			"%s %s: %d permits and %d entries are left in it", drainText(left), state, left.GetPermits(), left.GetEntries(),
+			"%s %s: %d permits and %d jobs are left in it", drainText(left), state, left.GetPermits(), left.GetEntries(),
 		)})
 	}
 	return nil

@@ -166,7 +166,7 @@ func (r *relay) resend(ctx context.Context, s *session) error {
 func (r *relay) doubt(ctx context.Context, s *session, b *batch, why string) error {
 	var o outcome
 	for _, id := range b.rows {
-		o.fail(id, "OUTCOME_UNKNOWN: the entry may have been scheduled; "+why)
+		o.fail(id, "OUTCOME_UNKNOWN: the job may have been scheduled; "+why)
 	}
 	return r.settle(ctx, s, o, b)
 }
@@ -180,7 +180,7 @@ func (r *relay) callContext(ctx context.Context) (context.Context, context.Cance
 
 func (r *relay) settleSchedule(ctx context.Context, s *session, b *batch, resp *admitv1.ScheduleResponse) error {
 	if len(resp.GetResults()) != len(b.rows) {
-		return fmt.Errorf("admit returned %d results for %d entries", len(resp.GetResults()), len(b.rows))
+		return fmt.Errorf("admit returned %d results for %d jobs", len(resp.GetResults()), len(b.rows))
 	}
 	var o outcome
 	for i, result := range resp.GetResults() {
@@ -190,7 +190,7 @@ func (r *relay) settleSchedule(ctx context.Context, s *session, b *batch, resp *
 		case result.GetStatus() == admitv1.ScheduleResult_STATUS_ERROR:
 			o.fail(id, itemText(result.GetError()))
 		case result.GetDead():
-			o.fail(id, deadLetter+" the entry failed earlier, costs too much or is past its deadline, so it will not run; redrive it, or set a lower cost or a later deadline")
+			o.fail(id, deadLetter+" the job failed earlier, costs too much or is past its deadline, so it will not run; redrive it, or set a lower cost or a later deadline")
 		case result.GetStatus() != admitv1.ScheduleResult_STATUS_SHED:
 			o.done = append(o.done, id)
 		case result.GetReason() == admitv1.Reason_REASON_NEVER_GRANTABLE:

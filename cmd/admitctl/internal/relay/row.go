@@ -83,7 +83,7 @@ func (c *columns) row() row {
 	case !c.eventType.Valid:
 		r.entry = entry
 	case !proto.Equal(entry, &admitv1.EntrySpec{Tenant: entry.Tenant, Key: entry.Key}):
-		r.invalid = errors.New("event_type: cannot be combined with an entry's columns; insert two rows")
+		r.invalid = errors.New("event_type: cannot be combined with a job's columns; insert two rows")
 	default:
 		r.event = &admitv1.EventSpec{Id: c.eventID.String, Type: c.eventType.String, Tenant: entry.Tenant, Key: entry.Key}
 	}

@@ -136,7 +136,7 @@ func (r *run) schedule(c *call, s scope, o *outcome) {
 		return
 	}
 	if row := res.Jobs[0]; row.Status == admission.ScheduleShed {
-		o.refusal, o.message = row.Reason.String(), "the entry was shed"
+		o.refusal, o.message = row.Reason.String(), "the job was shed"
 	}
 }
 

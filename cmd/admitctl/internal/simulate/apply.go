@@ -128,7 +128,7 @@ func (r *run) grants(calls []call, results []admission.Result, ended []waitEnd) 
 				}
 				l.claimedAt, c.worker.fleet.polls.claimedAt = r.now, r.now
 				if l.jobs[claim.Key] == nil {
-					r.err = fmt.Errorf("entry %s was claimed after it had ended", claim.Key)
+					r.err = fmt.Errorf("job %s was claimed after it had ended", claim.Key)
 					continue
 				}
 				grants = append(grants, &grant{permit: claim.Permit, job: l.jobs[claim.Key], worker: c.worker, call: c, shared: shared})

@@ -87,7 +87,7 @@ func (r *parser) checkFields(s *Stream) {
 		}
 	}
 	if s.by == nil {
-		refuse("it is due work; list the stream in workers that wait or acquire", "report_limits")
+		refuse("its jobs are scheduled; list the stream in workers that wait or acquire", "report_limits")
 		if s.Ordered && s.given["lock_key"] == nil {
 			r.Fail(s.given["ordered"], "expected lock_key in stream %s: it names the jobs to order", s.Name)
 		}
@@ -96,8 +96,8 @@ func (r *parser) checkFields(s *Stream) {
 		}
 		return
 	}
-	refuse("only due work has a deadline", "deadline_at", "deadline_in")
-	refuse("it is only for due work; remove the stream from workers "+s.by.Name, "ordered", "max_attempts")
+	refuse("only scheduled jobs have a deadline", "deadline_at", "deadline_in")
+	refuse("it is only for scheduled jobs; remove the stream from workers "+s.by.Name, "ordered", "max_attempts")
 	if s.by.kind == workSidecar {
 		refuse("sidecars hold no permits", "lock_key", "max_hold")
 		refuse("sidecars release no permits", "actual_cost", "actual_costs", "observed", "backend", "outage")

@@ -126,7 +126,7 @@ func explanationText(w io.Writer, e *admitv1.Explanation, noWorker bool) {
 		if strings.HasPrefix(e.GetTenant(), "-") || strings.HasPrefix(group, "-") { // or it would be read as a flag
 			args = "-- " + args
 		}
-		fmt.Fprintf(w, "paused group %s holds its entries; to resume it: admitctl group resume %s\n", group, args)
+		fmt.Fprintf(w, "paused group %s holds its jobs; to resume it: admitctl group resume %s\n", group, args)
 	}
 	if s := e.GetShare(); s != nil {
 		shareText(w, s)
@@ -167,7 +167,7 @@ func permitText(w io.Writer, p *admitv1.PermitStanding) {
 		text string
 	}{
 		{p.GetPermit().GetAtMaxHold(), "at its max_hold"},
-		{p.GetEntry() != "", "entry " + p.GetEntry()},
+		{p.GetEntry() != "", "job " + p.GetEntry()},
 		{p.GetWorkerId() != "", "worker " + p.GetWorkerId()},
 		{p.GetBorrowed(), "borrowed"},
 		{p.GetUncounted(), "holds no slot"},
@@ -225,7 +225,7 @@ func reservationText(w io.Writer, r *admitv1.TokenReservation) {
 func lineText(w io.Writer, l *admitv1.LinePosition) {
 	fmt.Fprintf(w, "ahead in the lane: %d of its own requests", l.GetOwn())
 	if l.GetWaiting() > 0 || l.GetDue() > 0 {
-		fmt.Fprintf(w, ", %d tenants waiting, %d with due entries", l.GetWaiting(), l.GetDue())
+		fmt.Fprintf(w, ", %d tenants waiting, %d with due jobs", l.GetWaiting(), l.GetDue())
 	}
 	sep := "; first "
 	for _, t := range l.GetFirst() {

@@ -75,7 +75,7 @@ func freedBy(s *admitv1.Shed, limits []*admitv1.ConsultedLimit) string {
 	case cli.KeysFull(s):
 		return "time or another policy: " + cli.KeysFullText(cli.FullBuckets(limits))
 	case slices.ContainsFunc(s.GetBlocking(), func(l *admitv1.Limit) bool { return l.GetName() == "ordered" }):
-		return "the end of the ordered entries before it"
+		return "the end of the ordered jobs before it"
 	case slices.ContainsFunc(s.GetBlocking(), func(l *admitv1.Limit) bool { return l.GetName() == "same_key" }):
 		text = "the end of that run"
 	case s.GetEarliestExpiry() != nil, s.GetReason() == admitv1.Reason_REASON_KEY_CAP: // a shared value hides the expiry

@@ -10,7 +10,7 @@ import (
 
 func standingText(w io.Writer, s *admitv1.EntryStanding) {
 	e := s.GetEntry()
-	fmt.Fprintf(w, "entry: %s, attempt %d of %d", cli.APIName(e.GetState(), "ENTRY_STATE_"), e.GetAttempts(), e.GetMaxAttempts())
+	fmt.Fprintf(w, "job: %s, attempt %d of %d", cli.APIName(e.GetState(), "ENTRY_STATE_"), e.GetAttempts(), e.GetMaxAttempts())
 	switch {
 	case e.GetDiedAt() != nil:
 		fmt.Fprint(w, ", died at ", cli.Moment(e.GetDiedAt()))
@@ -60,7 +60,7 @@ func waitsForText(w io.Writer, s *admitv1.EntryStanding, shed *admitv1.Shed) {
 	if e.GetStoppedBy() != "" {
 		fmt.Fprintf(w, "waits for: dead letter %s, until it is redriven or purged\n", e.GetStoppedBy())
 	} else if s.GetWaitsFor() != "" {
-		fmt.Fprintf(w, "waits for: ordered entry %s, the first of %d before it\n", s.GetWaitsFor(), s.GetAhead())
+		fmt.Fprintf(w, "waits for: ordered job %s, the first of %d before it\n", s.GetWaitsFor(), s.GetAhead())
 	}
 	for _, l := range shed.GetBlocking() {
 		switch {

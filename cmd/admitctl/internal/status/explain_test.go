@@ -17,7 +17,7 @@ func TestExplainOtherTenants(t *testing.T) {
 			Line:        &admitv1.LinePosition{Own: 1, First: []*admitv1.TenantAhead{{}}},
 			Reservation: &admitv1.TokenReservation{Before: true},
 		},
-		"0 of its own requests, 2 tenants waiting, 0 with due entries; first a, b\ntokens reserved by: a in lane bulk, cost 5\n": {
+		"0 of its own requests, 2 tenants waiting, 0 with due jobs; first a, b\ntokens reserved by: a in lane bulk, cost 5\n": {
 			Line:        &admitv1.LinePosition{Waiting: 2, First: []*admitv1.TenantAhead{{Tenant: "a"}, {Tenant: "b"}}},
 			Reservation: &admitv1.TokenReservation{Tenant: "a", Lane: "bulk", Cost: 5, Before: true},
 		},

@@ -54,7 +54,7 @@ func healthText(w io.Writer, h *admitv1.QueueHealthResponse) {
 		if p.GetDraining() {
 			draining = ", draining"
 		}
-		fmt.Fprintf(w, "\npool %s: %s, %d tenants, %d entries, %d dead%s\n",
+		fmt.Fprintf(w, "\npool %s: %s, %d tenants, %d jobs, %d dead%s\n",
 			p.GetPool(), permits(p), p.GetTenants(), p.GetEntries(), p.GetDead(), draining)
 		cli.Table(w, "LANE DEPTH OLDEST WAITING ACTIVE STATE", func(row func(...any)) {
 			for _, l := range p.GetLanes() {

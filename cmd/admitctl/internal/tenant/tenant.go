@@ -63,7 +63,7 @@ runtime override, sorted by ID.`,
 }
 
 func TenantTable(w io.Writer, tenants []*admitv1.TenantStatus) {
-	header, plans := "TENANT ACTIVE MAX PREFERRED WEIGHT DEBT ENTRIES FROM STATE", slices.ContainsFunc(tenants, hasPlan)
+	header, plans := "TENANT ACTIVE MAX PREFERRED WEIGHT DEBT JOBS FROM STATE", slices.ContainsFunc(tenants, hasPlan)
 	if plans {
 		header += " PLAN"
 	}

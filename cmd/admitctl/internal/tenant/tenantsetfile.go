@@ -24,7 +24,7 @@ const (
 	maxPutBytes = 256 << 10
 )
 
-// setFile checks the whole file and then sends it in batches. Unlike "due schedule", it keeps no record of what it
+// setFile checks the whole file and then sends it in batches. Unlike "jobs schedule", it keeps no record of what it
 // has sent, because sending a row again changes nothing.
 func (a *app) setFile(ctx context.Context, pool, arg string, file *tenantFile) error {
 	defer file.Close()
