@@ -108,7 +108,7 @@ func (e *dueJob) willRecur() bool {
 
 func endsRecurrence(key string) *Error {
 	return &Error{Reason: InvalidField, Field: "key", Message: fmt.Sprintf("job %q recurs, and a one-time job would end that; "+
-		"use RunNow (admitctl due run) for an extra run, or cancel the job first", key)}
+		"use RunNow (admitctl jobs run) for an extra run, or cancel the job first", key)}
 }
 
 // keepEqual handles a spec that is identical to an existing job's. If the existing job is kept, it returns

@@ -56,8 +56,12 @@ func (e *Error) Error() string { return string(e.Reason) + ": " + e.Text() }
 // Text returns the message to show to users. It may be reworded in any release.
 func (e *Error) Text() string {
 	if e.Reason == InUse && strings.Contains(e.Message, " is to go, but has ") {
-		return strings.Replace(e.Message, " is to go, but has ", " cannot be removed: it has ", 1) +
-			"; keep it until it is empty, or drain it with `admitctl policy apply --drain`"
+		text := strings.Replace(e.Message, " is to go, but has ", " cannot be removed: it has ", 1)
+		text = strings.Replace(text, " entries and ", " jobs and ", 1)
+		return text + "; keep it until it is empty, or drain it with `admitctl policy apply --drain`"
+	}
+	if details, ok := strings.CutPrefix(e.Message, "there is no such entry"); ok {
+		return "there is no such job" + details
 	}
 	switch pool := e.meta("pool"); e.Message {
 	case "there is no such pool":

@@ -22,7 +22,7 @@ func TestResultsKeepTheReleasedWording(t *testing.T) {
 
 func TestInUseTextKeepsItsCounts(t *testing.T) {
 	got := inUse(&pool{name: "p"}, "lane", "low", use{permits: 2, jobs: 3, waiters: 4}).Text()
-	if want := "lane low of pool p cannot be removed: it has 2 live permits, 3 entries and 4 waiting" +
+	if want := "lane low of pool p cannot be removed: it has 2 live permits, 3 jobs and 4 waiting" +
 		"; keep it until it is empty, or drain it with `admitctl policy apply --drain`"; got != want {
 		t.Errorf("got %q, want %q", got, want)
 	}
@@ -34,6 +34,7 @@ func TestTextNamesWhatIsMissing(t *testing.T) {
 		`pool "p" has no category "c"; `: unknownCategory("p", "c"),
 		`pool "p" has no lane "l"; `:     unknownLane("p", "lanes", "l"),
 		`pool "p" has no cadence "c"; `:  unknownCadence("p", "c"),
+		"there is no such job":           jobNotFound("p", "t", "k"),
 	} {
 		if got := err.Text(); !strings.HasPrefix(got, want) {
 			t.Errorf("got %q, want the prefix %q", got, want)

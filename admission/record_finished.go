@@ -73,7 +73,7 @@ func (s *State) jobGone(w Wall, pool, tenant, key string) *Error {
 	err := jobNotFound(pool, tenant, key)
 	if page, _ := s.ListFinished(s.t, pool, FinishedFilter{Tenant: tenant, Key: key}, 1); len(page.Jobs) > 0 {
 		outcome := page.Jobs[0].Outcome.String()
-		err.Message = "the job has ended as " + outcome + "; see admitctl due finished"
+		err.Message = "the job has ended as " + outcome + "; see admitctl jobs finished"
 		err.Meta = append(err.Meta, "outcome", outcome)
 	} else {
 		err.Message += "; " + page.reach(w)

@@ -166,7 +166,7 @@ func (r *run) poll(ctx context.Context) error {
 		case err != nil && !isTransient(err):
 			return err
 		case err != nil:
-			r.log.Warn("claiming due work failed, trying again", "pool", r.Pool, "error", err)
+			r.log.Warn("claiming jobs failed, trying again", "pool", r.Pool, "error", err)
 			_ = sleep(ctx, withJitter(pollPause))
 		case len(batches) == 0 && time.Since(asked) < pollFor/2:
 			_ = sleep(ctx, withJitter(pollPause))
@@ -249,7 +249,7 @@ func (r *run) ask(ctx context.Context, req *admitv1.NextDueRequest) ([][]*Claim,
 		return err
 	})
 	if err != nil {
-		return nil, fmt.Errorf("claim due work of pool %q: %w", r.Pool, err)
+		return nil, fmt.Errorf("claim jobs of pool %q: %w", r.Pool, err)
 	}
 	claims := make([]*Claim, 0, len(resp.GetClaims()))
 	for _, c := range resp.GetClaims() {

@@ -66,7 +66,7 @@ func newMetrics(reg prometheus.Registerer) (*metrics, error) {
 	}
 	depth := prometheus.NewGaugeVec(prometheus.GaugeOpts{
 		Name: "admit_queue_depth",
-		Help: "Queue depth when the last log entry was proposed, by queue. Bulk operations count each permit token or due entry.",
+		Help: "Queue depth when the last log entry was proposed, by queue. Bulk operations count each permit token or job.",
 	}, []string{"queue"})
 	for k, name := range classNames {
 		m.refused.WithLabelValues(name)

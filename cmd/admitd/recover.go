@@ -11,7 +11,7 @@ import (
 
 const aboutRecover = `Make a stopped node the first node of a new cluster, after a majority of nodes is
 permanently lost or a log entry crashes every node. Changes that never reached this node
-are lost. Permits are dropped, and claimed entries return to the queue. The old data is
+are lost. Permits are dropped, and claimed jobs return to the queue. The old data is
 kept in a subdirectory, and an interrupted recovery is safe to repeat.
 
 Stop all nodes first. Recover one node only, and start the others with empty data

@@ -10,8 +10,8 @@ import (
 )
 
 const aboutRestore = `Create the first node of a new cluster from a file written by "admitctl cluster backup".
-The policy, entries, dead letters and bucket usage are kept. Permits are dropped, and
-claimed entries return to the queue. Changes made after the backup are lost.
+The policy, jobs, dead letters and bucket usage are kept. Permits are dropped, and
+claimed jobs return to the queue. Changes made after the backup are lost.
 
 Stop the old cluster first. Restore on one node only, and start the others with empty
 data directories. Fences restart from the current time, so the clock must be correct.

@@ -57,6 +57,6 @@ func (c *check) entries(field, pool string, specs ...*admitv1.EntrySpec) {
 		})
 	})
 	if foreign {
-		c.deny(field, "names an existing entry whose category is outside the scope of this credential; use another key")
+		c.deny(field, "names an existing job whose category is outside the scope of this credential; use another key")
 	}
 }

@@ -280,7 +280,7 @@ func (c Checker) outcome(field string, o admitv1.Outcome) admission.Outcome {
 	case admitv1.Outcome_OUTCOME_SNOOZED:
 		return admission.OutcomeSnoozed
 	case admitv1.Outcome_OUTCOME_DEADLINE_EXCEEDED, admitv1.Outcome_OUTCOME_NEVER_GRANTABLE:
-		c.Fail(field, "is %s, which appears only in entry history; use FAILED or DEAD", o)
+		c.Fail(field, "is %s, which appears only in a job's history; use FAILED or DEAD", o)
 		return admission.OutcomeDone
 	default:
 		c.Fail(field, "is %d, must be a value of the Outcome enum", int32(o))

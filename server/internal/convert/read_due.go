@@ -46,9 +46,9 @@ func (c Checker) entry(in *admitv1.EntrySpec) admission.JobSpec {
 	case e.Dedupe && (e.Rerun || recurring):
 		c.Fail("dedupe", "cannot be combined with rerun, every or cadence; set only one")
 	case e.Ordered && recurring:
-		c.Fail("ordered", "cannot be combined with every or cadence, since a recurring entry never finishes; keep only lock_key")
+		c.Fail("ordered", "cannot be combined with every or cadence, since a recurring job never finishes; keep only lock_key")
 	case e.Ordered && in.GetLockKey() == "":
-		c.Fail("ordered", "requires lock_key, which names the entries to order; set lock_key or omit ordered")
+		c.Fail("ordered", "requires lock_key, which names the jobs to order; set lock_key or omit ordered")
 	}
 	switch in.GetRecurrence().(type) {
 	case *admitv1.EntrySpec_Every:
@@ -113,12 +113,12 @@ func ReadListEntries(in *admitv1.ListEntriesRequest) (Listing, error) {
 		Size: c.orDefault("page_size", in.GetPageSize(), MaxItems, defaultPage),
 	}
 	if in.GetState() != admitv1.EntryState_ENTRY_STATE_UNSPECIFIED && !l.Filter.OnlyQueued && !l.Filter.OnlyClaimed {
-		c.Fail("state", "is %s, must be QUEUED or CLAIMED; ListDead has the dead entries", in.GetState())
+		c.Fail("state", "is %s, must be QUEUED or CLAIMED; ListDead has the dead letters", in.GetState())
 	}
 	if at := in.GetDueBefore(); at != nil {
 		l.Filter.DueBefore = c.wall("due_before", at)
 		if at.GetSeconds() == 0 && at.GetNanos() == 0 {
-			c.Fail("due_before", "is 1970-01-01T00:00:00Z, must be later; omit it to list all entries")
+			c.Fail("due_before", "is 1970-01-01T00:00:00Z, must be later; omit it to list all jobs")
 		}
 	}
 	l.After = c.entryPage("page_token", in.GetPageToken(), l.Filter)

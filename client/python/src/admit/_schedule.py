@@ -54,7 +54,7 @@ async def schedule_each(rpc: Rpc, pool: str, entries: Iterable[Mapping[str, Any]
     request.request_id = rpc.ids.for_retries(timeout)
     response, _ = await rpc.call(request, timeout=timeout)
     if dead := [entry.key for entry, result in zip(request.entries, response.results, strict=False) if result.dead]:
-        log.warning("%d entries of pool %r will not run: they are dead letters, such as %r", len(dead), pool, dead[0])
+        log.warning("%d jobs of pool %r will not run: they are dead letters, such as %r", len(dead), pool, dead[0])
     return [_result(result, response.shedding) for result in response.results]
 
 
