@@ -90,12 +90,12 @@ func allAdvice(t *testing.T) []advice {
 		{knownLimits, "a KEY bucket without `all_tenants`", nil, add(t, "buckets: [{name: to, scope: KEY, key: to, capacity: 5, refill: 5, period: 1m, charge: PERMIT}]")},
 		{knownLimits, "raise `limits.ended_permits`", nil, add(t, "limits: {ended_permits: 500000}")},
 		{knownLimits, "`limits.entries_per_tenant`", nil, add(t, "limits: {entries_per_tenant: 200000}")},
-		{knownLimits, "shorten `usage.retention`, record fewer keys in `usage.by`", nil, func(p *admitv1.Pool) {
+		{knownLimits, "Shorten `usage.retention`, record fewer keys in `usage.by`", nil, func(p *admitv1.Pool) {
 			p.Usage = &admitv1.UsageLedger{Retention: durationpb.New(90 * 24 * time.Hour)}
 		}},
 		{knownLimits, "Raise the pool's `max_active`", func(p *admitv1.Pool) bool { return p.MaxActive != nil }, func(p *admitv1.Pool) { *p.MaxActive *= 2 }},
 		{knownLimits, "Set the tenant's `max_active`", nil, add(t, "tenants: {overrides: [{id: acme, max_active: 4}]}")},
-		{knownLimits, "`share`", func(p *admitv1.Pool) bool { return findBucket(p, canBeLeased) != nil }, func(p *admitv1.Pool) {
+		{knownLimits, "use [leased tokens]", func(p *admitv1.Pool) bool { return findBucket(p, canBeLeased) != nil }, func(p *admitv1.Pool) {
 			findBucket(p, canBeLeased).Share = &admitv1.TokenShare{Max: new(int64(1))}
 		}},
 
