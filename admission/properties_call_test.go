@@ -56,6 +56,7 @@ func checkViewTimes(t *rapid.T, s *admission.State, rewound bool) {
 			}
 			held := s.Shedding(at, wall, admission.SheddingQuery{Pool: pool, Tenant: row.Tenant, Unclaimed: true}).Held
 			agrees := func(h admission.HeldTenant) bool {
+				h.Limit = "" // a View leaves it to NameLimits; TestViewsDoNotChange compares the names
 				if rewound && row.Reason == admission.TenantRate {
 					h.RetryAfter = min(h.RetryAfter, row.RetryAfter)
 				}
