@@ -41,7 +41,7 @@ test('quick start', { skip }, async () => {
 
 test('the testing guide', { skip }, async () => {
   const env = { ...process.env, NODE_TEST_CONTEXT: undefined }; // it would report to this runner instead
-  assert.match(await run(process.execPath, ['--test-reporter=tap', 'mail_test.mjs'], { env }), /# pass 2/);
+  assert.match(await run(process.execPath, ['--test-reporter=tap', 'mail_test.mjs'], { env }), /# pass 4/);
 });
 
 test('require and import share their classes', { skip }, async () => {

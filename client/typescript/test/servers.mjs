@@ -79,7 +79,8 @@ export async function startNode(pools, { flags = [], ctlFlags = [], firstPool = 
   const args = ['--data', join(home, 'data'), '--grpc-addr', address, '--http-addr', http, '--log-level', 'error', ...flags];
   if (pools) {
     writeFileSync(join(home, 'policy.yaml'), JSON.stringify({ pools }));
-    args.push('--test-mode', '--policy-file', join(home, 'policy.yaml'));
+    args.push('--policy-file', join(home, 'policy.yaml'));
+    if (!flags.includes('--peer-addr')) args.push('--test-mode'); // so that a single node accepts another policy too
   }
   const child = start(join(bin, 'admitd'), args, { stdio: ['ignore', 'ignore', stderr] });
   const ctl = async (...command) => JSON.parse(await admitctl('--addr', address, '-o', 'json', ...ctlFlags, ...command));
