@@ -33,12 +33,12 @@ type fleet struct {
 	turn     int
 }
 
-// worker is one simulated worker. heldPermits has the permits that it holds.
+// worker is one simulated worker.
 type worker struct {
-	fleet       *fleet
-	name        string
-	heldPermits []*hold
-	parked      bool
+	fleet  *fleet
+	name   string
+	tasks  []*task
+	parked bool
 	// parkedAt is when its long poll began. empty counts how often that poll was woken and logged without having
 	// anything set aside for it; see NextDueResult.Leased.
 	parkedAt admission.Instant
@@ -98,14 +98,14 @@ func (f *fleet) open() {
 	f.run.wake()
 }
 
-// take adds a permit to those that the worker holds.
-func (w *worker) take(h *hold) { w.heldPermits = append(w.heldPermits, h) }
-
 // give removes a permit from those that the worker holds, so that the worker can poll
 // again. It does not release the permit.
 func (w *worker) give(h *hold) {
 	h.worker = nil
-	w.heldPermits = slices.DeleteFunc(w.heldPermits, func(other *hold) bool { return other == h })
+	h.task.held--
+	if h.task.held == 0 {
+		w.tasks = slices.DeleteFunc(w.tasks, func(t *task) bool { return t == h.task })
+	}
 	w.park()
 }
 
@@ -113,11 +113,15 @@ func (w *worker) give(h *hold) {
 // Workers.Restart.
 func (w *worker) vanish() {
 	f := w.fleet
-	for _, h := range w.heldPermits {
-		h.worker = nil
-		f.ledger.lose(h)
+	for _, t := range w.tasks {
+		for _, h := range t.holds {
+			if h.held() {
+				h.worker = nil
+				f.ledger.lose(h)
+			}
+		}
 	}
-	w.heldPermits = nil
+	w.tasks = nil
 	w.gone = true
 	if w.parked {
 		w.parked = false

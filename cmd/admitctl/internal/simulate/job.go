@@ -80,6 +80,7 @@ type job struct {
 type hold struct {
 	job     *job
 	worker  *worker
+	task    *task
 	token   admission.Token
 	expires admission.Instant
 	ttl     time.Duration
@@ -89,6 +90,14 @@ type hold struct {
 	expiring bool
 	// shadow is a copy of grant.shadow.
 	shadow bool
+}
+
+// task is what a worker runs at one time: a job, or the jobs of a shared call. As in the SDKs, its permits are renewed
+// together and released together.
+type task struct {
+	holds []*hold
+	// held counts those that the worker still holds.
+	held int
 }
 
 // start gives the permit to its worker, and schedules the job's end and, if needed, the first renewal.
@@ -109,10 +118,20 @@ func (r *run) start(g *grant, reply reply) {
 		h.reachedMaxHold()
 	}
 	j.hold = h
-	w.take(h)
-	r.events.Add(r.now.Add(takes), func() { r.finish(h, reply) })
+	var t *task
+	if g.shared != nil {
+		t = &g.shared.task
+	} else {
+		t = &task{}
+	}
+	h.task, t.holds, t.held = t, append(t.holds, h), t.held+1
+	if j.rides() {
+		return
+	}
+	w.tasks = append(w.tasks, t)
+	r.events.Add(r.now.Add(takes), func() { r.finish(t, reply) })
 	if takes > h.ttl/2 {
-		r.events.Add(r.now.Add(h.ttl/2), func() { r.renew(h) })
+		r.events.Add(r.now.Add(h.ttl/2), func() { r.renew(t) })
 	}
 }
 
@@ -143,10 +162,19 @@ func (j *job) countShed(why admission.Reason, blocking []admission.Limit) {
 // held reports whether a worker still holds the permit. It is false after a release or a crash.
 func (h *hold) held() bool { return h.worker != nil }
 
-func (r *run) renew(h *hold) {
-	if h.held() && !h.expiring {
-		r.apply(call{op: &admission.Renew{Tokens: []admission.Token{h.token}}, job: h.job})
-		r.events.Add(r.now.Add(h.ttl/2), func() { r.renew(h) })
+// running reports whether the permit is held, and will not run out at max_hold.
+func (h *hold) running() bool { return h.held() && !h.expiring }
+
+func (r *run) renew(t *task) {
+	var calls []call
+	for _, h := range t.holds {
+		if h.running() {
+			calls = append(calls, call{op: &admission.Renew{Tokens: []admission.Token{h.token}}, job: h.job})
+		}
+	}
+	if len(calls) > 0 {
+		r.apply(calls...)
+		r.events.Add(r.now.Add(t.holds[0].ttl/2), func() { r.renew(t) })
 	}
 }
 
@@ -159,18 +187,30 @@ func (r *run) renewed(j *job, res *admission.RenewResult) {
 	}
 }
 
-// finish ends an attempt: the worker either crashes, or releases the permit with an outcome. It does
-// nothing if the permit is already lost, or runs out at max_hold.
-func (r *run) finish(h *hold, reply reply) {
-	if !h.held() || h.expiring {
-		return
+// finish ends an attempt: the worker either crashes, or releases the task's permits with an outcome. It skips
+// a permit that is already lost, or runs out at max_hold.
+func (r *run) finish(t *task, reply reply) {
+	calls := make([]call, 0, t.held)
+	for _, h := range t.holds {
+		if !h.running() {
+			continue
+		}
+		fate, crash := h.job.drawEnd()
+		if crash < h.worker.fleet.workers.CrashRate {
+			h.worker.vanish()
+			return
+		}
+		calls = append(calls, call{op: h.release(reply, fate), job: h.job})
+		h.worker.give(h)
 	}
+	if len(calls) > 0 {
+		r.apply(calls...)
+	}
+}
+
+// release returns the permit's Release. fate is the random number that decides its outcome.
+func (h *hold) release(reply reply, fate float64) *admission.Release {
 	s, u := h.job.source, h.job.usage()
-	fate, crash := h.job.drawEnd()
-	if crash < h.worker.fleet.workers.CrashRate {
-		h.worker.vanish()
-		return
-	}
 	op := &admission.Release{
 		Token: h.token, Outcome: admission.OutcomeDone, RetryAfter: admission.Absent,
 		ActualCost: u.actualCost, ActualCosts: u.actualCosts, Observed: s.stream.Observed, Overloaded: reply.late,
@@ -186,8 +226,7 @@ func (r *run) finish(h *hold, reply reply) {
 	case fate < s.stream.ThrottleRate+s.stream.FailureRate:
 		op.Outcome = admission.OutcomeFailed
 	}
-	h.worker.give(h)
-	r.apply(call{op: op, job: h.job})
+	return op
 }
 
 // returned records a release. Due work that did not succeed is retried or given up; see requeued. A job that

@@ -69,18 +69,7 @@ func (g *pollGroup) takes(tr *track) bool {
 }
 
 // room returns how many more jobs or shared calls the worker can take.
-func (w *worker) room() int64 {
-	room := w.fleet.workers.MaxItems - int64(len(w.heldPermits))
-	if w.fleet.callSize == 0 {
-		return room
-	}
-	for i, h := range w.heldPermits {
-		if c := h.job.shared; c != nil && slices.ContainsFunc(w.heldPermits[:i], func(o *hold) bool { return o.job.shared == c }) {
-			room++
-		}
-	}
-	return room
-}
+func (w *worker) room() int64 { return w.fleet.workers.MaxItems - int64(len(w.tasks)) }
 
 // request returns the worker's NextDue.
 func (w *worker) request() *admission.NextDue {

@@ -6,6 +6,7 @@ import "github.com/admitd/admit/admission"
 // so the ledger books the call's tokens and slot time with the first of them.
 type sharedCall struct {
 	first *job
+	task  task
 	live  int64
 	// seats counts the live jobs of each tenant.
 	seats map[*tenantLane]int64
