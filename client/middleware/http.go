@@ -23,7 +23,8 @@ var httpStatus = map[codes.Code]int{
 // By default the permit's outcome is DONE, whatever the response status, unless the handler panics. So a handler
 // that stops early fails with panic(http.ErrAbortHandler), or with a status for [WithRefundStatus]. If a later middleware
 // with the same pool and tenant denies the request, the outcome is NOT_STARTED, which refunds the permit. There is no
-// refund of leased tokens. A bucket that two such middlewares share is charged once, with the larger cost.
+// refund of leased tokens. A bucket that two such middlewares share is charged once, with the larger cost. Make one of
+// them RateOnly, or the request takes two slots.
 //
 // The permit is held until the handler returns, even if the caller has disconnected. It is released earlier if the
 // handler hijacks the connection for an upgrade, or writes the last byte of its Content-Length. The end of the

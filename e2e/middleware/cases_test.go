@@ -35,6 +35,7 @@ var cases = []testCase{
 	{"waiting-post", waitingPostKeepsBody},
 	{"stacked", refusedBySecondLimit},
 	{"stacked-once", sharedBucketChargedOnce},
+	{"stacked-slot", routeLimitTakesNoSecondSlot},
 	{"stacked-sidecar", sharedBucketChargedOnceThroughSidecar},
 	{"rate-timeout", rateOnlyTimesOut},
 	{"stacked-quiet", refundedWithoutHeaders},

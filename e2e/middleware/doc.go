@@ -28,7 +28,8 @@
 //
 // Before it comes a second limit with the same client and settings, which is rate-only. Its tenant is the header
 // X-Rate-Tenant, without which the request is exempt. Before that comes a third, which also has no RateLimit headers,
-// for X-Quiet-Tenant. All three refund a response with the status 503, and log to standard error.
+// for X-Quiet-Tenant. Last comes a route's own limit, as the task pages teach it: rate-only, with the cost 2, for
+// X-Route-Tenant. All four refund a response with the status 503, and log to standard error.
 //
 // To hold is to create the file HOLD_DIR/ID, where ID is the header X-Hold, and to look every 10 ms until the test has
 // removed it. That is how the test sees that a handler runs, and ends it. Only /stream stops holding when its caller leaves.

@@ -45,6 +45,20 @@ func sharedBucketChargedOnce(f *fixture) {
 	f.expect(f.get("/ok"), http.StatusOK, limit-6)
 }
 
+// The tenant has one slot, which is enough for a request that passes the limit for every route and the route's own.
+func routeLimitTakesNoSecondSlot(f *fixture) {
+	h := f.start(request{path: "/stream", routeTenant: f.tenant})
+	f.expect(h.headers(), http.StatusOK, limit-2)
+	f.expectSlotTaken()
+	harness.WaitFor(f.t, hangLimit, "the handler of /stream", h.running)
+	h.finish()
+	h.response()
+	f.awaitSlotFree()
+	f.expect(f.fetch(request{path: "/unavailable", tenant: f.tenant, routeTenant: f.tenant}), http.StatusServiceUnavailable, limit-4)
+	f.awaitTokens(limit - 2)
+	f.expect(f.get("/ok"), http.StatusOK, limit-3)
+}
+
 func sharedBucketChargedOnceThroughSidecar(f *fixture) {
 	f.servers = f.anotherApp(harness.StartSidecar(f.t, harness.Folder(f.t), []string{f.node.Addr()}).Addr())
 	sharedBucketChargedOnce(f)

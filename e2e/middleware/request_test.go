@@ -13,7 +13,7 @@ import (
 // request has the path, the headers of the contract, and a body that makes it a POST.
 type request struct {
 	path, tenant, rateTenant, tenantType, user, wait, hold string
-	quietTenant, explain                                   string
+	quietTenant, routeTenant, explain                      string
 	body                                                   []byte
 }
 
@@ -65,7 +65,7 @@ func (r request) encode(host string) []byte {
 	}
 	for name, value := range map[string]string{
 		"Host": host, "X-Tenant": r.tenant, "X-Tenant-Type": r.tenantType, "X-User": r.user, "X-Wait": r.wait, "X-Hold": r.hold,
-		"X-Rate-Tenant": r.rateTenant, "X-Quiet-Tenant": r.quietTenant, "X-Explain": r.explain,
+		"X-Rate-Tenant": r.rateTenant, "X-Quiet-Tenant": r.quietTenant, "X-Route-Tenant": r.routeTenant, "X-Explain": r.explain,
 	} {
 		if value != "" {
 			fmt.Fprintf(&b, "%s: %s\r\n", name, value)

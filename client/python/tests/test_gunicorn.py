@@ -5,6 +5,7 @@ import signal
 import socket
 import sys
 from http.client import HTTPConnection
+from typing import Any
 
 import pytest
 from concurrency import metric
@@ -55,6 +56,15 @@ def test_task_page(api_node, gunicorn, name, unknown_key):
     get = gunicorn(tab(name))
     requests = [("/export", "key-1"), ("/search", "key-1"), ("/search", "key-1"), ("/search", "key-2"), ("/search", "")]
     assert [get(*request) for request in requests] == [200, 200, 429, 200, unknown_key]
+
+
+def test_task_page_takes_one_slot_for_a_route_with_its_own_limit(api_node: object, gunicorn: Any) -> None:
+    page = (ROOT / "docs/start/fastapi.md").read_text()
+    every = re.search(r"`(app.dispatch_request = .*?)`", page)[1]
+    own = re.search(r"If you limit every route.*?`(limit\(.*?)`", page)[1]
+    source = re.sub(r"@limit.*\n", "", tab("Flask")).replace("def export", f"@{own}\ndef export")
+    get = gunicorn(f"{source}\n{every}")
+    assert [get(path, "key-1") for path in ("/export", "/search", "/search")] == [200, 200, 429]
 
 
 def test_task_page_explains_a_spent_quota(start_node, gunicorn, tmp_path):

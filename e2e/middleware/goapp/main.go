@@ -31,9 +31,10 @@ func main() {
 		middleware.WithRefundStatus(func(status int) bool { return status == http.StatusServiceUnavailable }),
 	}
 	limit := middleware.HTTP(c, work, opts...)
-	rate := middleware.HTTP(c, rateWork("X-Rate-Tenant"), opts...)
-	quiet := middleware.HTTP(c, rateWork("X-Quiet-Tenant"), append(opts, middleware.WithoutRateLimitHeaders())...)
-	log.Fatal(http.ListenAndServe("127.0.0.1:"+os.Getenv("PORT"), recovered(quiet(rate(limit(routes()))))))
+	rate := middleware.HTTP(c, rateWork("X-Rate-Tenant", 1), opts...)
+	quiet := middleware.HTTP(c, rateWork("X-Quiet-Tenant", 1), append(opts, middleware.WithoutRateLimitHeaders())...)
+	route := middleware.HTTP(c, rateWork("X-Route-Tenant", 2), opts...)
+	log.Fatal(http.ListenAndServe("127.0.0.1:"+os.Getenv("PORT"), recovered(quiet(rate(limit(route(routes())))))))
 }
 
 func work(r *http.Request) client.Work {
@@ -51,10 +52,10 @@ func work(r *http.Request) client.Work {
 	return w
 }
 
-func rateWork(header string) func(*http.Request) client.Work {
+func rateWork(header string, cost int64) func(*http.Request) client.Work {
 	return func(r *http.Request) client.Work {
 		if tenant := r.Header.Get(header); tenant != "" {
-			return client.Work{Pool: "api", Tenant: tenant, RateOnly: true}
+			return client.Work{Pool: "api", Tenant: tenant, Cost: cost, RateOnly: true}
 		}
 		return middleware.Exempt
 	}

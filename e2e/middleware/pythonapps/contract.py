@@ -18,6 +18,7 @@ OPTIONS: dict[str, Any] = {
 }
 RATE_OPTIONS: dict[str, Any] = {**OPTIONS, "rate_only": True}
 QUIET_OPTIONS: dict[str, Any] = {**RATE_OPTIONS, "rate_limit_headers": False}
+ROUTE_OPTIONS: dict[str, Any] = {**RATE_OPTIONS, "cost": 2}
 LARGE = b"." * (256 << 10)
 CHUNKS = (b"one", b"two")
 _TYPES: dict[str, Any] = {"str": str, "int": int, "uuid": UUID, "float": float, "bool": bool}

@@ -41,6 +41,7 @@ def run_background_task(**_: object) -> None:
     on_refusal=lambda request, refusal: contract.explain(request.headers, refusal, HttpResponse),
     **contract.OPTIONS,
 )
+@limit(client, tenant=lambda request: request.headers.get("x-route-tenant", admit.EXEMPT), **contract.ROUTE_OPTIONS)
 def handle(request: HttpRequest, name: str) -> Any:
     match name:
         case "error":

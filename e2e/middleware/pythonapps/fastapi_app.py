@@ -27,6 +27,10 @@ async def quiet_tenant(connection: HTTPConnection) -> str | admit.Exempt:
     return connection.headers.get("x-quiet-tenant", admit.EXEMPT)
 
 
+async def route_tenant(connection: HTTPConnection) -> str | admit.Exempt:
+    return connection.headers.get("x-route-tenant", admit.EXEMPT)
+
+
 async def explain(request: Request, refusal: admit.Refusal) -> Any:
     return contract.explain(request.headers, refusal, Response, "status_code")
 
@@ -35,7 +39,8 @@ client = admit.AsyncClient()
 quiet = limit(client, tenant=quiet_tenant, **contract.QUIET_OPTIONS)
 rate = limit(client, tenant=rate_tenant, **contract.RATE_OPTIONS)
 limited = limit(client, tenant=tenant, request_options=request_options, on_refusal=explain, **contract.OPTIONS)
-router = APIRouter(dependencies=[Depends(quiet), Depends(rate), Depends(limited)])
+route = limit(client, tenant=route_tenant, **contract.ROUTE_OPTIONS)
+router = APIRouter(dependencies=[Depends(quiet), Depends(rate), Depends(limited), Depends(route)])
 
 
 @router.get("/ok", response_class=PlainTextResponse)

@@ -17,4 +17,5 @@ limited = limit(
     on_refusal=lambda refusal: contract.explain(request.headers, refusal, Response),
     **contract.OPTIONS,
 )
-app.dispatch_request = quiet(rate(limited(app.dispatch_request)))
+route = limit(client, tenant=lambda: request.headers.get("x-route-tenant", admit.EXEMPT), **contract.ROUTE_OPTIONS)
+app.dispatch_request = quiet(rate(limited(route(app.dispatch_request))))

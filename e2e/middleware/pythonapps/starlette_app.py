@@ -53,6 +53,12 @@ app = Starlette(routes=[WebSocketRoute("/upgrade", upgrade), Route("/{name}", ha
 app.add_middleware(
     AdmitMiddleware,
     client=client,
+    tenant=lambda scope: Headers(scope=scope).get("x-route-tenant", admit.EXEMPT),
+    **contract.ROUTE_OPTIONS,
+)
+app.add_middleware(
+    AdmitMiddleware,
+    client=client,
     tenant=lambda scope: contract.tenant(Headers(scope=scope)),
     request_options=lambda scope: contract.request_options(Headers(scope=scope)),
     on_refusal=lambda scope, refusal: contract.explain(Headers(scope=scope), refusal, Response, "status_code"),

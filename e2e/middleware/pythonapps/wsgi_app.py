@@ -12,6 +12,12 @@ client = admit.Client()
 app = AdmitMiddleware(
     flask_routes.app,
     client=client,
+    tenant=lambda env: env.get("HTTP_X_ROUTE_TENANT", admit.EXEMPT),
+    **contract.ROUTE_OPTIONS,
+)
+app = AdmitMiddleware(
+    app,
+    client=client,
     tenant=lambda environ: contract.tenant(EnvironHeaders(environ)),
     request_options=lambda environ: contract.request_options(EnvironHeaders(environ)),
     on_refusal=lambda environ, refusal: contract.explain(EnvironHeaders(environ), refusal, Response),

@@ -44,6 +44,8 @@ def limit(
     The other arguments are those of `admit.asgi.AdmitMiddleware`.
     The dependency's value is the permit, or None if the request is exempt or fails open.
 
+    If the application or router has a limit too, make the route's own rate-only, or the request takes two slots.
+
     Background tasks run without the permit. A WebSocket's handshake is admitted, and the connection holds no slot.
     """
     if not callable(tenant):

@@ -43,6 +43,7 @@ def limit(
 
     To limit every route, after the `before_request` functions, use this instead of the views' decorators:
     `app.dispatch_request = limit(...)(app.dispatch_request)`.
+    A view that keeps its own limit should make it rate-only, or the request takes two slots.
     """
     check_functions("without arguments", tenant, request_options, on_refusal)
     gate = Gate(

@@ -19,7 +19,7 @@ export function describe(header) {
   };
 }
 
-export const describeRate = (tenant) => (tenant ? { tenant, rateOnly: true } : EXEMPT);
+export const describeRate = (tenant, cost) => (tenant ? { tenant, cost, rateOnly: true } : EXEMPT);
 export const explanation = ({ kind, limit, resetsInMs = 0 }) => `${kind} ${limit} ${Math.floor(resetsInMs / 1000)}`;
 export const large = 'x'.repeat(256 << 10);
 

@@ -14,6 +14,7 @@ express()
   .use(admission(client, 'api', (req) => describeRate(req.get('X-Quiet-Tenant')), { ...settings, rateLimitHeaders: false }))
   .use(admission(client, 'api', (req) => describeRate(req.get('X-Rate-Tenant')), { ...settings, onRefusal }))
   .use(admission(client, 'api', (req) => describe((name) => req.get(name)), { ...settings, onRefusal }))
+  .use(admission(client, 'api', (req) => describeRate(req.get('X-Route-Tenant'), 2), settings))
   .get('/ok', (_, res) => res.send('ok'))
   .get('/error', (_req, _res, next) => next(Object.assign(new Error('not found'), { status: 404 })))
   .get('/crash', () => {

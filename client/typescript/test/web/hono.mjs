@@ -14,6 +14,7 @@ const app = new Hono()
   .use(honoAdmission(client, 'api', (c) => describeRate(c.req.header('X-Quiet-Tenant')), { ...settings, rateLimitHeaders: false }))
   .use(honoAdmission(client, 'api', (c) => describeRate(c.req.header('X-Rate-Tenant')), { ...settings, onRefusal }))
   .use(honoAdmission(client, 'api', (c) => describe((name) => c.req.header(name)), { ...settings, onRefusal }))
+  .use(honoAdmission(client, 'api', (c) => describeRate(c.req.header('X-Route-Tenant'), 2), settings))
   .get('/ok', (c) => c.text('ok'))
   .get('/error', () => {
     throw new HTTPException(404);

@@ -30,6 +30,7 @@ const onRefusal = (request, refusal) => request.headers.get('X-Explain') && new 
 const quiet = admission(client, 'api', (request) => describeRate(request.headers.get('X-Quiet-Tenant')), { ...settings, rateLimitHeaders: false });
 const rate = admission(client, 'api', (request) => describeRate(request.headers.get('X-Rate-Tenant')), { ...settings, onRefusal });
 const limit = admission(client, 'api', (request) => describe((name) => request.headers.get(name)), { ...settings, onRefusal });
+const route = admission(client, 'api', (request) => describeRate(request.headers.get('X-Route-Tenant'), 2), settings);
 
-export const GET = quiet(rate(limit(async (request, { params }) => routes[(await params).name](request))));
+export const GET = quiet(rate(limit(route(async (request, { params }) => routes[(await params).name](request)))));
 export const POST = GET;
