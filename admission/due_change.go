@@ -25,6 +25,9 @@ func (x *dueIndex) takeChange(e *dueJob) (*dueJob, *rerun) {
 func (s *State) changeFields(old *dueJob, r *rerun) {
 	was, extra, recur := *old, old.copyExtra(), *old.recur
 	extra.terms, recur.latest = r.spec.terms(), r.spec.CatchUpLatest && recur.every > 0
+	if recur.latest && recur.behind > 1 { // its next claim skips the rest of the catch-up
+		recur.behind, recur.resume = 0, 0
+	}
 	switch had := old.terms(); {
 	case old.named() != 0 && had.deadlineIn > 0:
 		extra.terms.startDeadline(had.deadlineAt.Add(-had.deadlineIn))

@@ -37,7 +37,7 @@ func (e *dueJob) onFirstClaim() bool {
 	if e.attempts != 1 || e.unstarted > 0 || e.throttles > 0 || e.throttled > 0 || e.throttledEarlier > 0 {
 		return false
 	}
-	if e.named() != 0 { // a new run after a DONE keeps the redriven mark of the last one
+	if e.named() != 0 { // a new run after a DONE may keep the redriven mark of the last one
 		return e.named() == namedByDone
 	}
 	return e.extra == nil || !e.extra.redriven

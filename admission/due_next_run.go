@@ -88,7 +88,7 @@ func (x *dueIndex) runAgain(e *dueJob, hit bool, next nextRun) {
 		extra.firstDue = next.past
 		extra.terms.startDeadline(next.at)
 	}
-	if was.redriven { // it still has no deadline
+	if was.redriven && (was.terms.deadlineIn == 0 || !x.featureLevel.has(keepNamedTimes)) { // a deadline_at stays removed
 		extra.redriven, extra.firstDue = true, cmp.Or(extra.firstDue, next.at)
 	}
 	if e.recur != nil {

@@ -39,6 +39,20 @@ func TestADeadlineCountsFromEachRun(t *testing.T) {
 	want(t, "a run that snoozes beyond its deadline", s.found("a", "download").state, jobDead)
 }
 
+func TestARedriveRemovesTheDeadlineOfOneRun(t *testing.T) {
+	for spec, state := range map[*JobSpec]jobState{{DeadlineIn: time.Hour}: jobDead, {DeadlineAt: birth.Add(time.Hour)}: jobQueued} {
+		s := tell(t, PoolPolicy{})
+		spec.Tenant, spec.Key, spec.DueAt = "a", "download", s.w
+		s.plan(*spec)
+		s.wait(2 * time.Hour)
+		s.redrive(Redrive{})
+		s.release(s.claimOne().Permit.Token, nextAt(s.w.Add(time.Hour)))
+		s.restoreFromSnapshot()
+		s.wait(3 * time.Hour)
+		want(t, "the next run, two hours late", s.found("a", "download").state, state)
+	}
+}
+
 func TestAnHourlyReportSkipsNoHour(t *testing.T) {
 	for _, every := range []time.Duration{0, time.Hour} {
 		s := tell(t, PoolPolicy{})
@@ -113,6 +127,19 @@ func TestAChangeKeepsTheDeadlineOfARunThatCatchesUp(t *testing.T) {
 	s.plan(report)
 	s.wait(time.Minute)
 	want(t, "due at", s.claimOne().DueAt.Sub(birth), -3*time.Hour)
+}
+
+func TestAChangeToLatestEndsACatchUp(t *testing.T) {
+	s := tell(t, PoolPolicy{})
+	report := JobSpec{Tenant: "a", Key: "report", DueAt: s.w.Add(-30 * time.Hour), Every: time.Hour}
+	s.plan(report)
+	s.release(s.claimOne().Permit.Token)
+	report.CatchUpLatest = true
+	s.plan(report)
+	c := s.claimOne()
+	want(t, "due at", c.DueAt, s.w)
+	s.release(c.Permit.Token)
+	want(t, "further runs", len(s.poll(9)), 0)
 }
 
 func TestANewTimingStartsARecurringJobAgain(t *testing.T) {

@@ -28,7 +28,7 @@ func (n *naive) runNext(e *naiveEntry, op *admission.Release) bool {
 			n.seq++
 			e.seq, e.attempts, e.unstarted, e.history = n.seq, 0, 0, nil
 		}
-		e.cameDue, e.extended = 0, at.Add(e.spec.DeadlineIn)
+		e.cameDue, e.extended, e.redriven = 0, at.Add(e.spec.DeadlineIn), e.redriven && e.spec.DeadlineIn == 0
 		if op.NextRunAt > admission.NextRunNow && op.NextRunAt < n.w {
 			e.cameDue = op.NextRunAt
 		} else if e.redriven {

@@ -125,6 +125,9 @@ func (n *naive) changeFields(p *naivePool, e *naiveEntry) {
 	if lane, err := p.laneOf(e.tenant, e.spec.Category); err == nil {
 		e.lane = lane
 	}
+	if e.spec.CatchUpLatest && e.left > 1 {
+		e.left = 0
+	}
 	switch {
 	case e.namedBy != 0 && had > 0:
 		e.extended = began.Add(e.spec.DeadlineIn)
