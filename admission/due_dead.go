@@ -163,7 +163,7 @@ const (
 // is an extra run of the recurring job that has the same key.
 func (s *State) redrive(op *Redrive) *DeadResult {
 	v := s.scanDead(op.Pool, op.Filter, op.Limit, op.From)
-	start := max(s.w, op.From.Due)
+	start, until := max(s.w, op.From.Due), cmp.Or(op.From.Until, s.seq)
 	after := func(n int) Wall {
 		if op.PerSecond <= 0 {
 			return start
@@ -171,10 +171,18 @@ func (s *State) redrive(op *Redrive) *DeadResult {
 		return start.Add(time.Duration(n) * time.Second / time.Duration(op.PerSecond))
 	}
 	for n, e := range v.found {
+		err := s.noRoomToRevive(e)
+		if err != nil && n == 0 {
+			return &DeadResult{Err: err}
+		}
+		if err != nil { // an error has no count, so the next page gets it
+			v.Count, v.Next = n, DeadCursor{After: e.seq - 1, Until: until}
+			break
+		}
 		s.due.revive(e, after(n))
 	}
 	if v.Next != (DeadCursor{}) && op.PerSecond > 0 {
-		v.Next.Due = after(len(v.found))
+		v.Next.Due = after(v.Count)
 	}
 	return &v.DeadResult
 }

@@ -110,7 +110,10 @@ func (q *queue) bytes() int64 {
 	return bytes
 }
 
-func (q *queue) charge(n int64) {
+func (q *queue) charge(n int64) { q.route.flow.tenant.chargeJobs(n*q.packedBytes(), n*q.bytes()) }
+
+// packedBytes returns the size of a queue of packed jobs.
+func (q *queue) packedBytes() int64 {
 	head := int64(headBytes)
 	if q.group != "" {
 		head += tallyBytes
@@ -118,7 +121,7 @@ func (q *queue) charge(n int64) {
 	if q.keyed() {
 		head += headTermsBytes + textBytes(q.keys.lock, q.keys.lock, string(q.keys.keys))
 	}
-	q.route.flow.tenant.chargeJobs(n*(q.bytes()+head+textBytes(q.group)), n*q.bytes())
+	return q.bytes() + head + textBytes(q.group)
 }
 
 func (r *route) charge(n int64) {

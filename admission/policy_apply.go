@@ -82,6 +82,9 @@ func (s *State) tryPolicy(op ApplyPolicy) (*PolicyResult, Policy) {
 	if !op.Force {
 		res.Err = cmp.Or(res.Err, dataInUse(deleted))
 	}
+	if res.Err == nil {
+		res.Err = s.checkNewQueues(&op.Policy)
+	}
 	if res.Err != nil {
 		return res, left
 	}
