@@ -3,6 +3,7 @@
 import os
 import signal
 import time
+import uuid
 from contextlib import suppress
 
 import redis
@@ -56,6 +57,13 @@ def echo(self, value):
     return [value, self.request.admit_permit.tenant]
 
 
+def enqueue_during_deletion() -> None:
+    tenant = uuid.uuid4().hex
+    with admit.Client() as client, client.permit("jobs", tenant):  # the deletion waits for this permit
+        client.delete_tenant("jobs", tenant)
+        queue.enqueue(tenant, echo.s(1))
+
+
 @task
 def fails(self, how, times=1):
     if ran(self) > times:
@@ -68,6 +76,8 @@ def fails(self, how, times=1):
         return admit.Snooze(0.1, refund=True)
     if how == "refused job":
         queue.enqueue("acme", echo.s(1), category="typo")
+    if how == "deleted tenant":
+        enqueue_during_deletion()
     if how == "outage":
         with admit.Client("127.0.0.1:1", retry_for=0) as unreachable:
             unreachable.take("jobs", "acme", wait=0)
@@ -105,6 +115,8 @@ def auto(self, how):
         return "sent"
     if how == "refused job":
         queue.enqueue("acme", echo.s(1), category="typo")
+    if how == "deleted tenant":
+        enqueue_during_deletion()
     if how == "fans out":
         queue.enqueue_many([{"tenant": "acme", "signature": echo.s(1), "category": name} for name in ("", "typo")])
     raise {

@@ -27,7 +27,7 @@ def node(start_node: Any, tmp_path: Path) -> Any:
 @pytest.mark.usefixtures("short_ttl")
 def test_celery_decides_about_errors_and_admit_about_crashes(site: Any) -> None:
     site.start()
-    ways = "crash", "requeue", "snooze", "throttled", "returns a snooze", "refused job", "outage"
+    ways = "crash", "requeue", "snooze", "throttled", "returns a snooze", "deleted tenant", "outage"
     retried = [site.enqueue(site.fails.s(how)) for how in ways]
     # Each job, what its caller gets, and how often it runs.
     final = {
@@ -36,11 +36,12 @@ def test_celery_decides_about_errors_and_admit_about_crashes(site: Any) -> None:
         site.enqueue(site.retries.s(0)): (OSError, 3),
         site.enqueue(site.auto.s("error")): (OSError, 7),
         site.enqueue(site.fails_after_a_retry.s()): (KeyError, 2),
+        site.enqueue(site.fails.s("refused job")): (admit.RpcError, 1),
     }
     assert [(site.outcome(key), site.runs(key)) for key in retried] == [("sent", 2)] * len(retried)
     assert [(site.outcome(key), site.runs(key)) for key in final] == list(final.values())
     assert_failed_once(site, final)
-    assert list(map(failure_codes("jobs").get, final)) == ["OSError"] * 4 + ["KeyError"]
+    assert list(map(failure_codes("jobs").get, final)) == ["OSError"] * 4 + ["KeyError", "RpcError"]
 
 
 @pytest.mark.usefixtures("short_ttl")
@@ -75,10 +76,10 @@ def test_a_time_limit_that_passes_in_an_outage_ends_no_job(site: Any, node: Any,
     assert site.outcome(key) == "sent"
 
 
-def test_a_refusal_spends_none_of_celerys_retries(site: Any) -> None:
+def test_only_an_invalid_job_spends_celerys_retries(site: Any) -> None:
     site.start()
-    key = site.enqueue(site.auto.s("refused job"))
-    assert (site.outcome(key), site.runs(key)) == ("sent", 8)
+    keys = [site.enqueue(site.auto.s(how)) for how in ("deleted tenant", "refused job")]
+    assert [(site.outcome(key), site.runs(key)) for key in keys] == [("sent", 8), (admit.RpcError, 7)]
 
 
 def test_an_error_after_a_request_to_stop_is_retried(site: Any) -> None:

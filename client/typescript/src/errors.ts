@@ -60,8 +60,8 @@ export class ShedError extends AdmitError {
   readonly maxGrantable?: number;
   /** @internal */
   declare readonly denial?: Denial;
-  /** @internal Set if it refuses to schedule a job. */
-  declare readonly refusesJob?: boolean;
+  /** @internal Set if it refuses to schedule a job, for a reason that ends by itself. */
+  declare readonly passes?: boolean;
 
   constructor({ reason = 'UNSPECIFIED', blocking = [], ...shed }: Partial<Shed>, readonly shedding?: Shedding) {
     super(`not admitted: ${reason}${blocking.length ? ` (${blocking.map((limit) => limit.name).join(', ')})` : ''}`);
@@ -72,7 +72,7 @@ export class ShedError extends AdmitError {
     this.limits = blocking;
     this.maxGrantable = shed.maxGrantable;
     if (shed.denial) this.denial = shed.denial;
-    if ('status' in shed) this.refusesJob = true;
+    if ('status' in shed && reason !== 'NEVER_GRANTABLE') this.passes = true;
   }
 }
 
@@ -81,6 +81,10 @@ export const rejected = ({ status }: ScheduleResult) => status === 'SHED' || sta
 /** Whether a job was refused for its own fields, so that scheduling it again is unlikely to help. */
 const invalid = ({ reason, error }: ScheduleResult) =>
   reason === 'NEVER_GRANTABLE' || ['INVALID_FIELD', 'UNKNOWN_CATEGORY', 'UNKNOWN_TENANT'].includes(error?.reason ?? '');
+
+/** Whether a job's refusal ends by itself. Only the message tells a tenant that is being deleted from an unknown one. */
+const passes = ({ status, reason, error }: ScheduleResult) =>
+  status === 'SHED' ? reason !== 'NEVER_GRANTABLE' : error?.reason === 'UNKNOWN_TENANT' && error.message.includes('is being deleted');
 
 /**
  * Some jobs were refused and the others were scheduled. `results` and `keys` are in job order. If one of several calls failed,
@@ -108,6 +112,12 @@ export class ScheduleError extends AdmitError {
   /** @internal */
   get permanent(): boolean {
     return !!this.repeats && this.results.filter(rejected).every(invalid);
+  }
+
+  /** @internal Whether every refusal ends by itself. The jobs of a call that failed have its error as their message. */
+  get passes(): boolean {
+    const outage = this.cause instanceof RpcError && this.cause.mayPass && String(this.cause);
+    return this.results.filter(rejected).every((result) => passes(result) || result.error?.message === outage);
   }
 }
 

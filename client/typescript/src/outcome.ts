@@ -42,11 +42,11 @@ export function refusedPermanently(error: unknown): boolean {
   return membersOf(error).every((member) => member instanceof ScheduleError && member.permanent);
 }
 
-/** Whether the error consists of outages of admit and refusals to schedule, and a retry would repeat no job. */
+/** Whether the error consists of outages of admit and refusals that pass, and a retry would repeat no job. */
 export function causedByAdmit(error: unknown): boolean {
   return membersOf(error).every((member) =>
     (member instanceof RpcError && member.mayPass) || (member instanceof LeaseLost && member.reason === 'EXPIRED') ||
-    (member instanceof ShedError && member.refusesJob) || (member instanceof ScheduleError && !member.repeats));
+    (member instanceof ShedError && member.passes) || (member instanceof ScheduleError && member.passes && !member.repeats));
 }
 
 /** Throws the result of some work if it is an error, which would otherwise count as DONE. */

@@ -53,14 +53,20 @@ test('a job that throws runs as it does with BullMQ alone', { skip }, async (t) 
   assert.deepEqual(behind.thrice.map(({ made }) => made), [0, 1, 2, 0, 1, 2]);
 });
 
-test('admit retries a job after its own outage or refusal, and a returned outcome counts', { skip }, async (t) => {
-  const { fair, serve, told } = await setUp(t, { retry });
+test('admit retries a job after its own outage or a refusal that passes, and a returned outcome counts', { skip }, async (t) => {
+  const { fair, serve, told, client } = await setUp(t, { retry });
   const unreachable = new Client('127.0.0.1:1', { retryForMs: 0, onError() {} });
   t.after(() => unreachable.close());
   const fanOut = (dedupe) => fair.addBulk(['', 'typo'].map((category) => ({ name, data: {}, opts: { tenant, category, dedupe, jobId: `child-${dedupe}-${category}`, delay: 3_600_000 } })));
   const firstRun = {
     outage: () => unreachable.take(name, { tenant }),
     refused: () => fair.add(name, {}, { tenant, category: 'typo' }),
+    'refused-with-attempts': () => fair.add(name, {}, { tenant, category: 'typo' }),
+    // The deletion waits for the permit.
+    'deleted-tenant': () => client.permit(name, { tenant: 'leaver' }, async () => {
+      await client.deleteTenant(name, 'leaver');
+      await fair.add(name, {}, { tenant: 'leaver' });
+    }),
     'fan-out-with-dedupe': () => fanOut(true),
     'fan-out': () => fanOut(false),
     snoozes: () => new Snooze({ delayMs: 100, refund: true }),
@@ -68,9 +74,10 @@ test('admit retries a job after its own outage or refusal, and a returned outcom
   const runs = {};
   serve(({ id }) => ((runs[id] = (runs[id] ?? 0) + 1) === 1 ? firstRun[id]() : 'sent'));
   void fair.dispatch(8);
-  await fair.addBulk(Object.keys(firstRun).map((jobId) => ({ name, data: {}, opts: { tenant, jobId } })));
+  const settings = { 'refused-with-attempts': { attempts: 2 } };
+  await fair.addBulk(Object.keys(firstRun).map((jobId) => ({ name, data: {}, opts: { tenant, jobId, ...settings[jobId] } })));
   await until(() => Object.keys(firstRun).every((id) => told.callers[id]));
-  assert.deepEqual(runs, { outage: 2, refused: 2, 'fan-out-with-dedupe': 2, 'fan-out': 1, snoozes: 2 });
+  assert.deepEqual(runs, { outage: 2, refused: 1, 'refused-with-attempts': 2, 'deleted-tenant': 2, 'fan-out-with-dedupe': 1, 'fan-out': 1, snoozes: 2 });
   assert.deepEqual(told.callers.snoozes, ['sent']);
 });
 

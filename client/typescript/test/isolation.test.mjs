@@ -2,8 +2,10 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { failClaim, LeaseLost, ScheduleError, ShedError, Snooze } from '@admitd/client';
+import { failClaim, LeaseLost, RpcError, ScheduleError, ShedError, Snooze } from '@admitd/client';
 import { Keeper } from '../dist/keeper.js';
+import { causedByAdmit } from '../dist/outcome.js';
+import { sendInParts } from '../dist/schedule.js';
 import { workOnce } from './fake-cluster.mjs';
 
 /** Handles the batch of a and b. Returns each job's stop reason, or else its outcome. */
@@ -67,3 +69,23 @@ for (const [name, error, outcome] of [
     assert.equal(got, `a:${outcome} b:FAILED`);
   });
 }
+
+test('admit causes only the refusals that pass', async () => {
+  const [full, oversized] = ['QUEUE_FULL', 'NEVER_GRANTABLE'].map((reason) => ({ status: 'SHED', reason }));
+  const unknown = { status: 'ERROR', error: { reason: 'UNKNOWN_TENANT', message: 'no such tenant' } };
+  /** The first part has one refused job, and the second fails as a whole. */
+  async function inParts(first, code) {
+    const jobs = Array(1001).fill({ entry: {} });
+    const { results, failure } = await sendInParts(jobs, async (part) => {
+      if (part.length === 1) throw new RpcError(code, 'failed');
+      return { results: part.map((_, i) => (i ? { status: 'SCHEDULED' } : first)) };
+    });
+    return new ScheduleError(results, [], failure);
+  }
+  const passing = [new ShedError(full), new ScheduleError([full]), await inParts(full, 'UNAVAILABLE')];
+  const lasting = [
+    new ShedError(oversized), new ScheduleError([full, oversized]), new ScheduleError([unknown]),
+    await inParts(oversized, 'UNAVAILABLE'), await inParts(full, 'NOT_FOUND'),
+  ];
+  assert.deepEqual([passing.map(causedByAdmit), lasting.map(causedByAdmit)], [Array(3).fill(true), Array(5).fill(false)]);
+});

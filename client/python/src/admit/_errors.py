@@ -14,8 +14,9 @@ _UNSENT = "failed to connect to all addresses"  # gRPC shows only in its message
 class AdmitError(Exception):
     """Base class of the client's own errors. An invalid argument can also raise TypeError or ValueError."""
 
-    _refuses_job = False  # it is one job's result in a call that schedules
-    _invalid_job = False  # that is for the job's own fields, so scheduling it again is unlikely to help
+    # These two describe one job's refusal in a call that schedules.
+    _refusal_passes = False  # it ends by itself: admit is full, or the tenant is being deleted
+    _invalid_job = False  # it is for the job's own fields, so scheduling it again is unlikely to help
 
 
 class RpcError(AdmitError):

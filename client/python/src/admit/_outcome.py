@@ -54,7 +54,7 @@ def refused_permanently(error: BaseException | None) -> bool:
 
 
 def caused_by_admit(error: BaseException | None) -> bool:
-    """Whether the error consists of outages of admit and refusals to schedule, and a retry would repeat no job."""
+    """Whether the error consists of outages of admit and refusals that pass, and a retry would repeat no job."""
     match error:
         case BaseExceptionGroup():
             return all(map(caused_by_admit, error.exceptions))
@@ -62,7 +62,7 @@ def caused_by_admit(error: BaseException | None) -> bool:
             return not error._repeats and all(map(caused_by_admit, error._errors))
         case RpcError(_may_pass=True) | LeaseLost(reason="EXPIRED"):
             return True
-    return isinstance(error, AdmitError) and error._refuses_job
+    return isinstance(error, AdmitError) and error._refusal_passes
 
 
 def outcome_fields(permit: Permit, error: BaseException | None, shared: bool = False) -> dict[str, Any]:

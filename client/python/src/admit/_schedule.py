@@ -17,6 +17,7 @@ CancelResult = Literal["CANCELLED", "RUNNING", "DONE", "DEAD", "UNKNOWN"]
 
 _ENDED: dict[str, CancelResult] = {"DONE": "DONE", "DEAD": "DEAD", "CANCELLED": "CANCELLED"}
 _INVALID_JOB = ("INVALID_FIELD", "UNKNOWN_CATEGORY", "UNKNOWN_TENANT")
+_DELETING = "is being deleted"  # in a job's result, only the message tells such a tenant from an unknown one
 
 log = logging.getLogger("admit")
 
@@ -95,11 +96,13 @@ def spec(entry: Mapping[str, Any]) -> EntrySpec:
 def _result(result: ScheduleResult, shedding: Shedding) -> str | AdmitError:
     if result.status == ScheduleResult.STATUS_SHED:
         shed = ShedError(Shed(reason=result.reason), shedding)
-        shed._cause, shed._refuses_job, shed._invalid_job = result.error.message, True, shed.reason == "NEVER_GRANTABLE"
+        shed._cause, shed._invalid_job = result.error.message, shed.reason == "NEVER_GRANTABLE"
+        shed._refusal_passes = not shed._invalid_job
         return shed
     if result.status == ScheduleResult.STATUS_ERROR:
         code = "INVALID_ARGUMENT" if result.error.reason == "INVALID_FIELD" else "UNKNOWN"  # items have no gRPC status
         error = RpcError(code, result.error.reason, result.error.message)
-        error._refuses_job, error._invalid_job = True, error.reason in _INVALID_JOB
+        error._invalid_job = error.reason in _INVALID_JOB
+        error._refusal_passes = error.reason == "UNKNOWN_TENANT" and _DELETING in error.message
         return error
     return ScheduleResult.Status.Name(result.status).removeprefix("STATUS_")
