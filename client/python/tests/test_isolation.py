@@ -2,6 +2,7 @@
 
 import asyncio
 import copy
+import math
 import multiprocessing
 import sys
 import threading
@@ -15,6 +16,7 @@ from concurrency import in_event_loop
 from fake_cluster import FakeCluster
 
 import admit
+from admit._outcome import caused_by_admit
 from admit._schedule import _result, all_accepted
 from admit.testing import make_claim, shed_error
 from admit.v1 import permit_pb2 as pb
@@ -109,6 +111,69 @@ def test_one_jobs_stop_ends_no_batch(fake_cluster: FakeCluster, in_block: bool) 
 
     fake_cluster.due = list("abc")
     assert (releases(fake_cluster, handler, in_block), sent) == ("a:DONE b:MAX_HOLD c:DONE", ["a", "c"])
+
+
+@pytest.mark.parametrize("in_block", [False, True])
+@pytest.mark.parametrize("checked", [0, 3])
+def test_jobs_that_have_a_result_do_not_silence_check(fake_cluster: FakeCluster, checked: int, in_block: bool) -> None:
+    def handler(batch: list[admit.Claim]) -> None:
+        batch[0].set_done()
+        batch[1].fail(admit.NothingFound())
+        batch[2].fail(OSError())
+        batch[3]._ask_to_stop("MAX_HOLD")
+        skip(batch[checked])
+
+    fake_cluster.due = list("abcd")
+    assert releases(fake_cluster, handler, in_block) == "a:DONE b:DONE c:FAILED d:MAX_HOLD"
+
+
+@pytest.mark.parametrize("in_block", [False, True])
+@pytest.mark.parametrize(
+    ("state", "stop"),
+    [
+        ({"_confirm_by": 0}, "UNCONFIRMED"),
+        ({"_confirm_by": 0, "_stop_reason": "CANCELLED"}, "CANCELLED"),
+        ({"_confirm_by": math.inf, "_hold_ends": 0}, "MAX_HOLD"),
+        ({"_loss_reason": "REVOKED", "_stop_reason": "REVOKED"}, "UNCONFIRMED"),
+    ],
+)
+def test_a_lost_lock_ends_its_batch(
+    fake_cluster: FakeCluster, state: dict[str, object], stop: str, in_block: bool
+) -> None:
+    def handler(batch: list[admit.Claim]) -> None:
+        batch[0].set_done()
+        batch[1].fail(admit.NothingFound())
+        vars(batch[2]).update(state, _has_lock=True, _stops_in_outage=True)
+        skip(batch[2])
+
+    fake_cluster.due = list("abcd")
+    assert releases(fake_cluster, handler, in_block) == f"a:DONE b:DONE c:{stop} d:UNCONFIRMED"
+
+
+def test_a_cancel_keeps_the_lock_and_ends_no_batch(fake_cluster: FakeCluster) -> None:
+    def handler(batch: list[admit.Claim]) -> None:
+        batch[0]._has_lock = True
+        batch[0]._ask_to_stop("CANCELLED")
+        batch[0].check()
+        batch[0].fail(admit.LeaseLost())
+        batch[1].set_done()
+        batch[0].check()
+        checked.set()
+
+    checked = threading.Event()
+    assert (releases(fake_cluster, handler), checked.is_set()) == ("a:CANCELLED b:DONE", True)
+
+
+def test_a_copy_of_a_job_ignores_the_jobs_that_have_a_result(fake_cluster: FakeCluster) -> None:
+    def handler(batch: list[admit.Claim]) -> None:
+        batch[0].set_done()
+        batch[2]._ask_to_stop("DRAINED")
+        copy.copy(batch[2]).check()
+        batch[1].set_done()
+        copy.copy(batch[2]).check()
+
+    fake_cluster.due = list("abc")
+    assert releases(fake_cluster, handler) == "a:DONE b:DONE c:SHUTDOWN"
 
 
 @pytest.mark.parametrize(
@@ -267,6 +332,11 @@ def test_a_permanent_refusal_ends_only_its_job(fake_cluster: FakeCluster, error:
         raise error
 
     assert releases(fake_cluster, handler) == f"a:{outcome} b:FAILED"
+
+
+def test_admit_causes_only_the_refusals_that_pass() -> None:
+    assert all(map(caused_by_admit, [FULL, bulk(FULL, dedupe=True)]))
+    assert not any(map(caused_by_admit, [OVERSIZED, *INVALID, MOVED, bulk(FULL), bulk(FULL, OVERSIZED, dedupe=True)]))
 
 
 def test_a_refusal_that_ends_a_job_is_explained(client: admit.Client, caplog: pytest.LogCaptureFixture) -> None:

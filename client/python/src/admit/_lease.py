@@ -45,6 +45,11 @@ class Lease:
         self._check_clock(time.monotonic())
         return not self._stop_reason
 
+    def _may_be_lost(self) -> bool:
+        """Whether admit may have ended the permit. A request to stop does not, as long as renewals succeed."""
+        confirmed_until = self._hold_ends if self._confirm_by == math.inf else self._confirm_by
+        return bool(self._loss_reason) or time.monotonic() > confirmed_until
+
     def _check_clock(self, now: float) -> None:
         if now > self._hold_ends:
             self._ask_to_stop("MAX_HOLD")

@@ -90,12 +90,20 @@ class Permit(Grant, Lease):
     def check(self) -> None:
         """Raise LeaseLost if the work must stop. Even if you catch that, only `set_done` makes the work DONE.
 
-        In a batch it raises only once every job must stop. To skip one job, test its `lost` and call its `fail`.
+        In a batch it raises once every job that has no result yet must stop, or if this job may have lost its lock.
+        To skip one job instead, test its `lost` and call its `fail`.
         """
-        if not self._usable() and not any(other._usable() for other in self._batch):
-            for permit in self._batch or [self]:
-                permit._unfinished = True
-            raise self._new_stop_error()
+        if self._usable() and not self._has_result():
+            return
+        batch = self._batch or [self]
+        pending = [job for job in batch if not job._has_result()]
+        if self._has_lock and not self._has_result() and self._may_be_lost():
+            for job in pending:  # the error ends their work too, which must not cost them an attempt
+                job._ask_to_stop("EXPIRED")
+        if not any(job._usable() for job in pending or batch):
+            for job in pending:
+                job._unfinished = True
+            raise (self if self._stop_reason else (pending or batch)[0])._new_stop_error()
 
     def set_done(self) -> None:
         """Report that the work is finished. It is released as DONE, even after a request to stop or an exception."""
@@ -131,6 +139,9 @@ class Permit(Grant, Lease):
         check_type("code", code, str)
         self._failure_code = code
 
+    def _has_result(self) -> bool:
+        return self._done or self._failure is not None
+
     def _start_job(self) -> bool:
         """Return whether a claimed job may start. If so, and it has no lock key, an outage no longer stops it.
 
@@ -164,7 +175,8 @@ class Permit(Grant, Lease):
         """Omit what cannot be pickled, so that handlers can pass their claims to process pools."""
         state = {name: value for name, value in vars(self).items() if name not in ("_lock", "_on_stop", "lost")}
         # One job that can go on stands for the batch, which would make each copy as large as all.
-        return state | {"_batch": list(islice((other for other in self._batch if not other._stop_reason), 1))}
+        going_on = (other for other in self._batch if not (other._stop_reason or other._has_result()))
+        return state | {"_batch": list(islice(going_on, 1))}
 
     def __setstate__(self, state: dict[str, Any]) -> None:
         vars(self).update(state)
