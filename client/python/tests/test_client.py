@@ -9,6 +9,8 @@ import pytest
 from programs import TESTS, entries, run, until
 
 import admit
+from admit._rpc import Rpc
+from admit.v1.admission_service_pb2 import NextDueResponse
 
 
 def test_permit_is_renewed_and_released(client):
@@ -155,6 +157,23 @@ def test_credentials(start_node, tmp_path, monkeypatch):
             assert client.take("email", "acme").tenant == "acme"
     with admit.Client(token="wrong") as client, pytest.raises(admit.RpcError, match="UNAUTHENTICATED"):
         client.take("email", "acme")
+
+
+def test_a_worker_logs_each_rejection(monkeypatch: pytest.MonkeyPatch, caplog: pytest.LogCaptureFixture) -> None:
+    stop, polls = threading.Event(), []
+
+    async def call(_: Rpc, request: object, **__: object) -> tuple[NextDueResponse, float]:
+        polls.append(request)
+        if len(polls) == 3:
+            stop.set()
+        if len(polls) > 1:
+            raise admit.RpcError("UNAUTHENTICATED", "UNAUTHENTICATED", "authentication failed")
+        return NextDueResponse(), 0
+
+    monkeypatch.setattr(Rpc, "call", call)
+    with admit.Client("127.0.0.1:1") as client:
+        client.work("jobs", print, stop=stop)
+    assert caplog.text.count("admit rejected the credential") == 2
 
 
 def test_unix_socket(node, spawn, tmp_path):

@@ -94,7 +94,7 @@ class Worker(ABC):
         self._handling: dict[str, list[Claim]] = {}
         self._ready: deque[list[Claim]] = deque()
         self._failing = False
-        self._authenticated = self._rejected = False  # a poll has succeeded; the last one was UNAUTHENTICATED
+        self._authenticated = False  # a poll has succeeded
         self._cancelled = False
 
     @abstractmethod
@@ -188,14 +188,14 @@ class Worker(ABC):
             rejected = self._authenticated and error.code == "UNAUTHENTICATED"  # a node may not have the new token yet
             if not (rejected or error.transient or error.code in ("INTERNAL", "UNKNOWN")):
                 raise
-            if rejected and not self._rejected:
+            if rejected:  # each time, because a worker with a revoked token does nothing else
                 log.error("admit rejected the credential of the worker of pool %s, retrying: %s", request.pool, error)
             elif not self._failing and error.code != "CANCELLED":  # a fork cancels the poll
                 log.warning("claiming work of pool %s failed, retrying: %s", request.pool, error)
-            self._failing, self._rejected = True, rejected
+            self._failing = True
             await rpc.transport.sleep(_POLL if rejected else error.retry_after + 2 * _PAUSE)
             return
-        self._failing, self._authenticated, self._rejected = False, True, False
+        self._failing, self._authenticated = False, True
         batches: dict[int | str, list[Claim]] = {}
         for message, claim in zip(response.claims, claims, strict=True):
             batches.setdefault(message.batch or claim.token, []).append(claim)

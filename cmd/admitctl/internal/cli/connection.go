@@ -84,10 +84,18 @@ func (c *connection) security() (opts []client.Option, err error) {
 		return nil, err
 	}
 	opts = append(opts, client.WithTLS(cfg))
-	if token != "" {
+	switch {
+	case isRegularFile(c.tokenAt): // a pipe cannot be read again
+		opts = append(opts, client.WithTokenFile(c.tokenAt))
+	case token != "":
 		opts = append(opts, client.WithToken(token))
 	}
 	return opts, nil
+}
+
+func isRegularFile(path string) bool {
+	info, err := os.Stat(path)
+	return err == nil && info.Mode().IsRegular()
 }
 
 // allLoopback reports whether every address in a comma-separated list is on this machine's loopback interface.
