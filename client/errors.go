@@ -6,6 +6,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/admitd/admit/internal/nextrun"
 	admitv1 "github.com/admitd/admit/proto/admit/v1"
 )
 
@@ -136,6 +137,7 @@ func releaseOf(err error) Release {
 		throttled  Throttled
 		notStarted NotStarted
 		dead       Dead
+		after      nextrun.After
 	)
 	switch {
 	case asOutcome(err, &throttled):
@@ -150,6 +152,8 @@ func releaseOf(err error) Release {
 		return Release{Outcome: admitv1.Outcome_OUTCOME_DEAD}
 	case asOutcome(err, new(Snooze)):
 		return snoozeRelease(err)
+	case asOutcome(err, &after): // a NextRunIn of 0 would mean no next run
+		return Release{Outcome: admitv1.Outcome_OUTCOME_DONE, NextRunIn: max(time.Duration(after), 1)}
 	case onlyNothingFound(err):
 		return Release{Outcome: admitv1.Outcome_OUTCOME_DONE, Result: admitv1.Finding_FINDING_MISS}
 	default:

@@ -4,6 +4,7 @@ import (
 	"bufio"
 	"context"
 	"fmt"
+	"net/http"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -68,6 +69,7 @@ func TestScripts(t *testing.T) {
 		},
 		Cmds: map[string]func(ts *testscript.TestScript, neg bool, args []string){
 			"node":     startNode,
+			"advance":  advanceTime,
 			"need":     needProgram,
 			"code":     runForCode,
 			"save":     saveStdout,
@@ -83,6 +85,23 @@ func TestScripts(t *testing.T) {
 
 // testKey is the key of a script's testing.TB among its values.
 type testKey struct{}
+
+// advanceTime moves the time of the script's node forward: `advance DURATION`.
+func advanceTime(ts *testscript.TestScript, neg bool, args []string) {
+	if neg || len(args) != 1 {
+		ts.Fatalf("usage: advance DURATION")
+	}
+	ctx := ts.Value(testKey{}).(testing.TB).Context()
+	req, err := http.NewRequestWithContext(ctx, http.MethodPost, ts.Getenv("NODE_URL")+"/test/advance?duration="+args[0], nil)
+	ts.Check(err)
+	req.Close = true
+	resp, err := http.DefaultClient.Do(req)
+	ts.Check(err)
+	ts.Check(resp.Body.Close())
+	if resp.StatusCode != http.StatusOK {
+		ts.Fatalf("advance: %s", resp.Status)
+	}
+}
 
 // needProgram ends a script if a program is not installed: `need PROGRAM`.
 func needProgram(ts *testscript.TestScript, neg bool, args []string) {
@@ -139,7 +158,7 @@ func awaitFile(ts *testscript.TestScript, neg bool, args []string) {
 	}
 }
 
-// startNode starts an admitd on a free port and points ADMIT_ADDR at it:
+// startNode starts an admitd on a free port and points ADMIT_ADDR and NODE_URL at it:
 // `node [first policy]`. The file config.yaml, if there is one, is its configuration.
 func startNode(ts *testscript.TestScript, neg bool, args []string) {
 	if neg || len(args) > 1 {
@@ -172,8 +191,9 @@ func startNode(ts *testscript.TestScript, neg bool, args []string) {
 	lines := bufio.NewScanner(stdout)
 	for lines.Scan() {
 		_, rest, ok := strings.Cut(lines.Text(), "admitd is ready: gRPC on ")
-		if addr, _, found := strings.Cut(rest, ","); ok && found {
+		if addr, metrics, found := strings.Cut(rest, ", metrics on "); ok && found {
 			ts.Setenv("ADMIT_ADDR", addr)
+			ts.Setenv("NODE_URL", strings.TrimSuffix(metrics, "/metrics"))
 			go func() { // so that admitd never waits for a reader; ends with it
 				for lines.Scan() {
 				}

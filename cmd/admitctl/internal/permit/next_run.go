@@ -16,6 +16,7 @@ import (
 
 	"github.com/admitd/admit/client"
 	"github.com/admitd/admit/internal/input"
+	"github.com/admitd/admit/internal/nextrun"
 	admitv1 "github.com/admitd/admit/proto/admit/v1"
 )
 
@@ -33,13 +34,6 @@ func parseNextRun(text string) (nextRun, error) {
 		return nextRun{delay: delay}, nil
 	}
 	return nextRun{}, fmt.Errorf("expected a delay of 0s to 366d, or a time such as 2030-01-31T09:00:00Z; got %q", text)
-}
-
-func (n nextRun) time() time.Time {
-	if n.at.IsZero() {
-		return time.Now().Add(n.delay)
-	}
-	return n.at
 }
 
 func (n nextRun) addTo(r *admitv1.ReleaseRequest) {
@@ -89,7 +83,10 @@ func (f resultFile) outcome(claim *client.Claim) error {
 	if words[0] == "snooze" {
 		return client.Snooze{Delay: next.delay, Until: next.at, Refund: refund}
 	}
-	claim.SetNextRun(next.time())
+	if next.at.IsZero() {
+		return nextrun.After(next.delay)
+	}
+	claim.SetNextRun(next.at)
 	return nil
 }
 
