@@ -71,6 +71,9 @@ func (t *budgetTurn) overBudget(ctx context.Context, shed *client.ShedError) *re
 		case unspent(l) <= 0:
 			return spentRefusal(shed, l, b)
 		case unspent(l) < l.GetAsked():
+			if err := t.plan.bill.CheckTakingAll(t.target, b, unspent(l)); err != nil {
+				return refuse(http.StatusBadRequest, noPrice, "%v", err)
+			}
 			tooSmall = append(tooSmall, l)
 		default:
 			refused.quota = false

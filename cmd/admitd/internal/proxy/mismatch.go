@@ -51,7 +51,7 @@ func (r *route) checkCounts(l *limits, p *pool) error {
 			return fmt.Errorf("keys: the bucket %q counts by the key %q, which the route %s never sends; add it to the route's keys, or give the bucket categories that the route does not use",
 				b.GetName(), key, r.name)
 		case budget != "" && !r.generic():
-			return fmt.Errorf("meter: the budget %q and the rate limit %q share a meter, so one call on the route %s could reserve every tenant's rate; set the budget's meter to %s",
+			return fmt.Errorf("meter: the budget %q and the rate limit %q share a meter, so one call on the route %s could reserve every tenant's rate; set the budget's meter to %s, and make callers that bypass the proxy send that meter too",
 				budget, b.GetName(), r.name, cmp.Or(billing.Quantity(billing.MeterOf(b)), llm.MeterTotal)+billing.BudgetSuffix)
 		}
 	}

@@ -22,7 +22,7 @@ func TestABudgetOnTheMeterOfACommonRateDoesNotStart(t *testing.T) {
 	const llm = "provider: openai"
 	for _, c := range []struct{ budget, rate, settings, want string }{
 		{"meter: input", "scope: POOL, meter: input", llm, `the budget "b" and the rate limit "r" share a meter`},
-		{"meter: money", "scope: POOL, meter: money", llm, "meter to money.budget"},
+		{"meter: money", "scope: POOL, meter: money", llm, "meter to money.budget, and make callers that bypass the proxy send that meter too"},
 		{"", "scope: POOL", llm, "meter to total.budget"},
 		{"", "scope: KEY, key: host, all_tenants: true", llm + "\nkeys: [{name: host, header: X-Host}]", "meter to total.budget"},
 		{"", "scope: POOL, categories: [big]", llm, "meter to total.budget"},
@@ -69,5 +69,42 @@ func TestOneTenantsImageDoesNotHoldUpAnother(t *testing.T) {
 		r.want(r.post("b", completions, asking(1)), want, text)
 		close(finish)
 		r.want(<-image, want, text)
+	}
+}
+
+// Without a listed limit, the image reserves 1,050,000 tokens.
+func TestAnUnknownInputLimitDoesNotTakeTheRestOfACommonBudget(t *testing.T) {
+	t.Parallel()
+	const unlisted, listed = "provider: openai", "provider: openai\nprices: {big: {input: 0, output: 0, max_input_tokens: 128000}}"
+	for _, c := range []struct {
+		budget, settings string
+		spent, want      int
+	}{
+		{"scope: POOL, capacity: 1000000", unlisted, 1, http.StatusBadRequest},
+		{"scope: POOL, capacity: 2000000", unlisted, 1_000_000, http.StatusBadRequest},
+		{"scope: POOL, capacity: 2000000", unlisted, 1, http.StatusOK},
+		{"scope: POOL, capacity: 1000000", listed, 1, http.StatusOK},
+		{"scope: TENANT, capacity: 1000000", unlisted, 1, http.StatusOK},
+	} {
+		finish := make(chan struct{})
+		r := newRig(t, "buckets: [{name: b, window: MONTH, meter: total, "+c.budget+"}]", func(w http.ResponseWriter, req *http.Request) {
+			tokens := 1
+			switch req.URL.RawQuery {
+			case "spend":
+				tokens = c.spent
+			case "slow":
+				<-finish
+			}
+			generating(tokens)(w, req)
+		}).start("max_wait: 0s\n" + c.settings)
+		r.want(r.post("a", completions+"?spend", asking(1)), http.StatusOK, "")
+		r.await(0, 0)
+		image := make(chan response, 1)
+		go func() { image <- r.post("a", completions+"?slow", withImage) }()
+		r.eventually("the image runs or is refused", func() bool { return r.calls.Load() > 1 || len(image) > 0 })
+		other := r.post("b", completions, asking(1))
+		close(finish)
+		r.want(other, http.StatusOK, "")
+		r.want(<-image, c.want, map[int]string{http.StatusBadRequest: "max_input_tokens"}[c.want])
 	}
 }

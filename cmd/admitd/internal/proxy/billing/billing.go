@@ -68,6 +68,8 @@ type Bill struct {
 	// limits are the highest of any target. Token budgets reserve them at every target, so a call that
 	// fails over needs a larger reservation only if the new target's price is higher.
 	limits provider.Limits
+	// unlisted is the quote of a target whose model has no listed input limit, or nil.
+	unlisted *quote
 }
 
 // quote is a call's price at one target.
@@ -99,6 +101,9 @@ func New(terms *Terms, meters *Meters, call *provider.Call, prefix, path string)
 		}
 		q := &b.at[i]
 		*q = terms.quote(t, call.Model())
+		if q.limits.Input == 0 {
+			b.unlisted = q
+		}
 		q.limits = provider.Limits{Input: cmp.Or(q.limits.Input, unknownLimits.Input), Output: cmp.Or(q.limits.Output, unknownLimits.Output)}
 		b.limits = provider.Limits{Input: max(b.limits.Input, q.limits.Input), Output: max(b.limits.Output, q.limits.Output)}
 		var err error

@@ -52,6 +52,11 @@ func IsBudget(b *admitv1.Bucket) bool {
 	return b.GetOneShot() || (b.GetWindow() != 0 && b.GetWindow() != admitv1.Bucket_MINUTE)
 }
 
+// IsCommon reports whether all tenants take from a bucket.
+func IsCommon(b *admitv1.Bucket) bool {
+	return b.GetScope() == admitv1.Bucket_POOL || b.GetAllTenants()
+}
+
 // Meters describes what the buckets of one category count, and what the pool's ledger records.
 type Meters struct {
 	// Budgets holds the buckets for which IsBudget is true, by name.
@@ -101,8 +106,7 @@ func (m *Meters) add(b *admitv1.Bucket) {
 // BudgetBeside returns a budget on b's meter, if b is a rate limit that all tenants take from, or else "". A request has
 // one amount for each meter, so b would have to reserve a call's maximum too.
 func (m *Meters) BudgetBeside(b *admitv1.Bucket) string {
-	common := b.GetScope() == admitv1.Bucket_POOL || b.GetAllTenants()
-	if !common || IsBudget(b) || b.GetCharge() == admitv1.Bucket_PERMIT || b.GetCapacity() == 0 {
+	if !IsCommon(b) || IsBudget(b) || b.GetCharge() == admitv1.Bucket_PERMIT || b.GetCapacity() == 0 {
 		return ""
 	}
 	return m.uses[MeterOf(b)].budget

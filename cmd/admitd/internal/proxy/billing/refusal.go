@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/admitd/admit/cmd/admitd/internal/proxy/provider"
+	admitv1 "github.com/admitd/admit/proto/admit/v1"
 )
 
 // This file refuses the calls that a budget cannot count, or that could reach other tenants' data. Each error is meant
@@ -38,6 +39,20 @@ func (b *Bill) checkCounted(q *quote, t Target) error {
 		}
 	}
 	return nil
+}
+
+// CheckTakingAll refuses a call that would reserve all that is left of a budget which tenants share, if only an unlisted
+// input limit makes it too large. Every other tenant would wait until the call ends.
+func (b *Bill) CheckTakingAll(target int, budget *admitv1.Bucket, left int64) error {
+	if !IsCommon(budget) || b.unlisted == nil || b.call.UnseenField == "" {
+		return nil
+	}
+	shown := b.call.Most(provider.Limits{Output: b.at[target].limits.Output})
+	if b.Costs(shown, b.most(target, shown))[MeterOf(budget)] > left {
+		return nil
+	}
+	return fmt.Errorf("the call is not all text and the input limit of %.128q is unknown, so it would reserve the rest of the budget %q, which all tenants share; "+
+		"give the model a price with max_input_tokens in the proxy's prices, or set prices_file", b.unlisted.model, budget.GetName())
 }
 
 // CheckCacheRates returns an error if one of the route's own prices lacks a cache rate that its provider bills. A budget

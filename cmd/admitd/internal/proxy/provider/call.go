@@ -68,11 +68,11 @@ type Call struct {
 	fee string
 	// reserved is what OpenAI charges up front: the larger of the estimated input and max_tokens times Choices.
 	reserved int64
-	// mostInput is the estimated input plus inputMargin, and encrypted the same for encrypted text. Each choice of each
-	// prompt can generate up to maxTokens tokens of the Unit in output. A maxTokens of 0 means no limit.
-	mostInput, encrypted, prompts, maxTokens int64
-	input, output                            Unit
-	unseen                                   unseenInput
+	// mostInput is the estimated input plus inputMargin. mostText is at least that, and also covers dense and encrypted
+	// text. Each choice of each prompt can generate up to maxTokens tokens of the Unit in output, with 0 for no limit.
+	mostInput, mostText, prompts, maxTokens int64
+	input, output                           Unit
+	unseen                                  unseenInput
 }
 
 // Limits are the most tokens that a model reads and writes in one call.
@@ -82,11 +82,11 @@ type Limits struct{ Input, Output int64 }
 func (c *Call) ReadsMoreLater() bool { return c.unseen == unseenAtAnyTime }
 
 // Most returns the highest usage to assume, in the most expensive units that the request asks for. The input is the
-// estimate plus inputMargin. Encrypted text raises it up to the model's limit, and unseen input to that limit.
+// estimate plus inputMargin. Dense or encrypted text raises it up to the model's limit, and unseen input to that limit.
 func (c *Call) Most(model Limits) (most Usage) {
 	most[c.input] = max(c.mostInput, model.Input)
 	if c.unseen == noUnseenInput { // so its blobs are encrypted text
-		most[c.input] = min(most[c.input], c.mostInput+c.encrypted)
+		most[c.input] = min(most[c.input], c.mostText)
 	}
 	most[c.output] += min(cmp.Or(c.maxTokens, model.Output)*c.Choices, maxCount) * c.prompts
 	return most
@@ -150,7 +150,7 @@ func (r request) unreportedFee(path string) string {
 }
 
 func (r request) likelyUsage() Usage {
-	input, _ := r.tokens(known.prompt...)
+	input, _, _ := r.tokens(known.prompt...)
 	return Usage{Input: input, Output: min(cmp.Or(r.count(known.maxTokens...), typicalOutput), typicalOutput)}
 }
 
@@ -185,14 +185,15 @@ func (r request) likelyBatchUsage() map[string]Usage {
 
 func (c *Call) estimate(req *Request, r request) {
 	c.Guesses = []string{llm.MeterOutput}
-	input, encrypted := r.tokens(known.prompt...)
+	input, encrypted, dense := r.tokens(known.prompt...)
 	c.Estimate[Input], c.input = input, inputUnit(req.Body)
 	c.unseen, c.UnseenField = r.unseenInput()
 	if c.fee == searchOptions {
 		c.unseen, c.UnseenField = unseenAtAnyTime, searchOptions
 	}
 	input += r.schemaTokens()
-	c.mostInput, c.encrypted = input+input*inputMargin/100, encrypted+encrypted*inputMargin/100
+	_, _, denseSchemas := r.tokens(schemaFields...)
+	c.mostInput, c.mostText = withMargin(input), max(withMargin(input+encrypted), dense+denseSchemas)
 
 	limit, output := r.count(known.maxTokens...), Output
 	if bytes.Contains(r["modalities"], []byte(`"audio"`)) {

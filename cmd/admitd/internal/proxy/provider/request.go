@@ -156,19 +156,19 @@ func (r request) prompts() int64 {
 func isDigit(b byte) bool { return b >= '0' && b <= '9' }
 
 // tokens estimates the tokens in some fields from their decoded size, or counts those that are arrays of tokens. hidden
-// are the further tokens that their inline blobs would have if they were text.
-func (r request) tokens(names ...string) (likely, hidden int64) {
-	var size, blobs int
+// are the further tokens that their inline blobs would have if they were text. dense counts by the kinds of bytes: see weigh.
+func (r request) tokens(names ...string) (likely, hidden, dense int64) {
+	var size, blobs, quarters int
 	for _, name := range names {
 		field := r[name]
 		if first := bytes.TrimLeft(field, "[ \t\r\n"); len(first) > 0 && isDigit(first[0]) && !bytes.Contains(field, []byte{'"'}) {
 			size += bytesPerToken * bytes.Count(field, []byte{','})
 		} else {
-			escapes, cut := excess(name, field)
-			size, blobs = size+len(field)-escapes-cut, blobs+cut
+			escapes, cut, weight := measureField(name, field)
+			size, blobs, quarters = size+len(field)-escapes-cut, blobs+cut, quarters+weight
 		}
 	}
-	return int64(size/bytesPerToken + 1), int64(blobs / bytesPerToken)
+	return int64(size/bytesPerToken + 1), int64(blobs / bytesPerToken), int64(quarters / quartersPerToken)
 }
 
 // blobKeys are the fields that hold an inline image or file, or encrypted reasoning.
@@ -177,14 +177,15 @@ var blobKeys = map[string]bool{
 	"thoughtSignature": true, "bytes": true, "images": true, "redactedContent": true,
 }
 
-// excess returns how many bytes of a field's JSON should not count as text: the overhead of escapes, and the part of
-// each inline blob beyond blobTokens. The JSON must be valid.
-func excess(name string, rest []byte) (escapes, blobs int) {
+// measureField returns how many bytes of a field's JSON should not count as text: the overhead of escapes, and the part of
+// each inline blob beyond blobTokens. It also returns the field's weight. The JSON must be valid.
+func measureField(name string, rest []byte) (escapes, blobs, weight int) {
 	key, inList := []byte(name), false
 	for first := true; ; first = false {
 		before, after, found := bytes.Cut(rest, []byte{'"'})
+		weight += weigh(before)
 		if !found {
-			return escapes, blobs
+			return escapes, blobs, weight
 		}
 		end, size := measureString(after)
 		text := after[:end]
@@ -195,7 +196,7 @@ func excess(name string, rest []byte) (escapes, blobs int) {
 			!bytes.Contains(text, []byte(" ")) && !bytes.Contains(text, []byte(`\n`)) {
 			blobs += size - blobTokens*bytesPerToken
 		}
-		escapes, rest = escapes+len(text)-size, after[end+1:]
+		escapes, weight, rest = escapes+len(text)-size, weight+weighString(key, text), after[end+1:]
 		if !inList {
 			key = text
 		}
