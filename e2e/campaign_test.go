@@ -109,6 +109,7 @@ func newCampaign(t *testing.T, language string, shared bool) *campaign {
 	c.ttl = ttl
 	policy = strings.NewReplacer(
 		"capacity: 10,", fmt.Sprintf("capacity: %d,", c.callsPerSecond), "capacity: 20000", fmt.Sprint("capacity: ", 2000*c.callsPerSecond),
+		"capacity: 40000", fmt.Sprint("capacity: ", 4000*c.callsPerSecond),
 	).Replace(policy)
 	if !shared {
 		policy = strings.Replace(policy, "    batch: {size: 100, linger: 1s, shared: true}\n", "", 1)

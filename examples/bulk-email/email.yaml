@@ -8,6 +8,8 @@ pools:
   - {name: provider, scope: POOL, capacity: 10, period: 1100ms, sliding: true, charge: PERMIT}
   # Each tenant's emails, except for login codes.
   - {name: emails, scope: TENANT, capacity: 100, period: 20s, sliding: true, categories: [notification, newsletter]}
+  # All of a tenant's jobs. It is twice as large, so that a campaign leaves room for login codes.
+  - {name: all, scope: TENANT, capacity: 200, period: 20s, sliding: true}
   lanes:
   - name: urgent
     batch: {size: 100, linger: 1s, shared: true}
@@ -16,10 +18,11 @@ pools:
   - name: bulk
     batch: {size: 100, linger: 1s, shared: true}
     leave_slots: 4  # for login codes
+    min_share: 20  # percent of the calls, during a flood of login codes
   categories: {login-code: urgent, notification: bulk, newsletter: bulk}
   tenants:
     default_plan: free
     plans:
       free: {weight: 1}  # 5 emails a second
-      pro: {weight: 1, buckets: {emails: {capacity: 20000}}}
-      business: {weight: 3, buckets: {emails: {capacity: 20000}}}
+      pro: {weight: 1, buckets: {emails: {capacity: 20000}, all: {capacity: 40000}}}
+      business: {weight: 3, buckets: {emails: {capacity: 20000}, all: {capacity: 40000}}}

@@ -2,16 +2,12 @@ package simulate
 
 import (
 	"fmt"
-	"os"
 	"testing"
 )
 
 // BenchmarkCampaign simulates the campaign guide's policy, in which a thousand emails take a second.
 func BenchmarkCampaign(b *testing.B) {
-	policy, err := os.ReadFile("../../../../examples/bulk-email/email.yaml")
-	if err != nil {
-		b.Fatal(err)
-	}
+	policy := readFile(b, campaignPolicy)
 	for _, emails := range []int{20_000, 200_000} {
 		b.Run(fmt.Sprint(emails), func(b *testing.B) {
 			workload := fmt.Sprintf(`
