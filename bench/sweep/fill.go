@@ -15,7 +15,7 @@ import (
 // fill gives a node n queued jobs, n events, n/2 dead letters, n/2 keys with usage, and n/10 each of tenant overrides
 // and live permits. Half of the jobs are ordered, in one group of the tenant "big". The rest belong to n/10 tenants.
 // There are also n/10 jobs that wait for a retry, two groups of n/20 jobs for each driver, and a backlog in each pool
-// that the drivers work on. In the pool "hosts", every second job is for one host that is at its limit.
+// that the drivers or admitctl work on. In the pool "hosts", every second job is for one host that is at its limit.
 func fill(ctx context.Context, addr string, n int) error {
 	conn, err := system.Dial(addr)
 	if err != nil {
@@ -70,6 +70,9 @@ func fill(ctx context.Context, addr string, n int) error {
 		failJobs(ctx, admission, "retries", n/10),
 		inBatches(len(owners)*n/10, grouped, schedule("groups")),
 		inBatches(backlog, job, schedule("plain")),
+		inBatches(tasks(n), func(i int) *admitv1.EntrySpec {
+			return &admitv1.EntrySpec{Tenant: "one", Key: fmt.Sprint(i)}
+		}, schedule("commands")),
 		inBatches(backlog, forHost, schedule("hosts")),
 		inBatches(backlog, inLane, schedule("shares")),
 		inBatches(n, func(i int) *admitv1.EventSpec {

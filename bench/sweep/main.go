@@ -1,5 +1,6 @@
-// Command sweep runs operations on one node at two sizes, through HTTP, the SDKs, a sidecar and admitctl, and prints how
-// their CPU time and peak memory grow. It finds the operations that cost more than their result warrants.
+// Command sweep runs operations on one node at two sizes, through HTTP, the SDKs, a sidecar, admitctl, the proxy and queue
+// libraries, and prints how their CPU time and peak memory grow. It finds the operations that cost more than their
+// result warrants.
 package main
 
 import (
@@ -10,6 +11,8 @@ import (
 	"flag"
 	"fmt"
 	"io"
+	"net/http"
+	"net/http/httptest"
 	"os"
 	"os/exec"
 	"os/signal"
@@ -21,6 +24,7 @@ import (
 
 	"github.com/admitd/admit/bench/admitd"
 	"github.com/admitd/admit/bench/machine"
+	"github.com/admitd/admit/bench/redis"
 )
 
 //go:embed policy.yaml
@@ -74,12 +78,12 @@ func sweep(ctx context.Context, out io.Writer, root string, sizes [2]int, only s
 	}
 	var costs [2][]cost
 	for i, size := range sizes {
-		costs[i], err = measureAll(ctx, programs, filepath.Join(dir, fmt.Sprint(size)), rig{root: root, size: size}, picked)
+		costs[i], err = measureAll(ctx, programs, rig{root: root, bin: dir, dir: filepath.Join(dir, fmt.Sprint(size)), size: size}, picked)
 		if err != nil {
 			return fmt.Errorf("%d jobs: %w", size, err)
 		}
 	}
-	fmt.Fprintf(out, "%d → %d jobs. Growth is the ratio of the node's and the caller's CPU time together. The node's includes the sidecar's.\n\n", sizes[0], sizes[1])
+	fmt.Fprintf(out, "%d → %d jobs. Growth is the ratio of the node's and the caller's CPU time together. The node's includes that of the sidecar or Redis, and is the proxy's in its rows.\n\n", sizes[0], sizes[1])
 	fmt.Fprintln(out, "| Operation | Growth | Time, ms | Node's CPU, ms | Caller's CPU, ms | Node's peak, MB | Caller's peak, MB |\n|---|---|---|---|---|---|---|")
 	for i, op := range picked {
 		s, l := costs[0][i], costs[1][i]
@@ -97,18 +101,22 @@ type cost struct {
 	nodePeak, callerPeak        int64
 }
 
-func measureAll(ctx context.Context, programs admitd.Programs, dir string, r rig, picked []operation) (costs []cost, err error) {
+func measureAll(ctx context.Context, programs admitd.Programs, r rig, picked []operation) (costs []cost, err error) {
+	dir := r.dir
 	edited := bytes.Replace(policy, []byte("max_active: 50"), []byte("max_active: 51"), 1)
 	if err := errors.Join(os.Mkdir(dir, 0o755), os.WriteFile(filepath.Join(dir, "edited.yaml"), edited, 0o644)); err != nil {
 		return nil, err
 	}
 	r.node = admitd.New(programs, 1, "").WithPolicy(policy).WithFlags("--test-mode") // it must accept edited.yaml
 	r.sidecar = admitd.NewSidecar(r.node)
-	defer func() { err = errors.Join(err, r.sidecar.Stop(), r.node.Stop()) }()
+	r.redis = redis.NewInMemory()
+	mock := httptest.NewServer(http.HandlerFunc(provider))
+	defer mock.Close()
+	defer func() { err = errors.Join(err, r.proxy.Stop(), r.redis.Stop(), r.sidecar.Stop(), r.node.Stop()) }()
 	if err := r.node.Start(ctx, dir); err != nil {
 		return nil, err
 	}
-	if err := errors.Join(r.sidecar.Start(ctx, dir), fill(ctx, r.node.Target(), r.size)); err != nil {
+	if err := errors.Join(r.sidecar.Start(ctx, dir), r.redis.Start(ctx, dir), r.startProxy(ctx, mock.URL), fill(ctx, r.node.Target(), r.size)); err != nil {
 		return nil, err
 	}
 	for _, op := range picked {
@@ -116,7 +124,11 @@ func measureAll(ctx context.Context, programs admitd.Programs, dir string, r rig
 		if err != nil {
 			return nil, err
 		}
-		c, err := measure(slices.Concat(r.node.Processes(), r.sidecar.Processes()), cmd)
+		servers := slices.Concat(r.node.Processes(), r.sidecar.Processes())
+		if op.servers != nil {
+			servers = op.servers(&r)
+		}
+		c, err := measure(servers, cmd)
 		if err != nil {
 			return nil, fmt.Errorf("%s: %w", op.title, err)
 		}

@@ -2,6 +2,7 @@ package main
 
 import (
 	"os"
+	"os/exec"
 	"strings"
 	"testing"
 
@@ -18,6 +19,10 @@ func TestEveryOperationRuns(t *testing.T) {
 		if _, err := os.Stat("../../client/" + built); err != nil {
 			mark.Missing(t, "the SDKs are not built: run make sdks")
 		}
+	}
+	_, err := exec.LookPath("redis-server")
+	if err != nil {
+		mark.Missing(t, "redis-server is not installed")
 	}
 	var out strings.Builder
 	if err := sweep(t.Context(), &out, "../..", [2]int{minSize, 2 * minSize}, ""); err != nil {

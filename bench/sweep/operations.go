@@ -6,9 +6,11 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strings"
 
 	"github.com/admitd/admit/bench/admitd"
+	"github.com/admitd/admit/bench/redis"
 	"github.com/admitd/admit/bench/system"
 )
 
@@ -16,30 +18,47 @@ import (
 type operation struct {
 	title   string
 	command func(context.Context, *rig) (*exec.Cmd, error)
+	// servers returns the processes that count as the node. If it is nil, they are the node and the sidecar.
+	servers func(*rig) []int
 }
 
-// rig is a filled node, with a sidecar.
+// rig is a filled node, with a sidecar, a proxy and Redis.
 type rig struct {
-	root    string
-	size    int
-	node    *admitd.Admit
-	sidecar *admitd.Sidecar
+	root, bin, dir string
+	size           int
+	node           *admitd.Admit
+	sidecar        *admitd.Sidecar
+	redis          *redis.Redis
+	proxy          system.Processes
+	proxyAddr      string
+}
+
+// interpreter returns the program that runs a script of the "python" or "typescript" SDK.
+func (r *rig) interpreter(sdk string) string {
+	if sdk == "python" {
+		return filepath.Join(r.root, "client/python/.venv/bin/python")
+	}
+	return "node"
 }
 
 // operations returns all operations, in the order in which they run. fill describes the data that they find.
 func operations() (all []operation) {
 	for _, call := range httpCalls {
-		all = append(all, operation{fmt.Sprintf("HTTP: %s, %d times", call.title, call.times), call.command})
+		all = append(all, operation{title: fmt.Sprintf("HTTP: %s, %d times", call.title, call.times), command: call.command})
 	}
+	for _, p := range pages {
+		all = append(all, operation{title: fmt.Sprintf("web UI: %s, %d times", p.title, refreshes), command: p.command})
+	}
+	all = slices.Concat(all, proxyOperations(), queueOperations())
 	for _, f := range sdkFeatures {
 		for _, sdk := range sdks {
 			if sdk != throughSidecar || !f.needsNode {
-				all = append(all, operation{sdk + ": " + f.title, f.through(sdk)})
+				all = append(all, operation{title: sdk + ": " + f.title, command: f.through(sdk)})
 			}
 		}
 	}
 	for _, args := range admitctlCommands {
-		all = append(all, operation{"admitctl " + args, func(ctx context.Context, r *rig) (*exec.Cmd, error) {
+		all = append(all, operation{title: "admitctl " + args, command: func(ctx context.Context, r *rig) (*exec.Cmd, error) {
 			return r.node.Admitctl(ctx, strings.Fields(args)...), nil
 		}})
 	}
@@ -104,14 +123,14 @@ func repeats(size int) int { return min(size/25, 2000) }
 func (f sdkFeature) through(sdk string) func(context.Context, *rig) (*exec.Cmd, error) {
 	return func(ctx context.Context, r *rig) (*exec.Cmd, error) {
 		args := []string{r.node.Target(), f.name, f.pool, sdk, fmt.Sprint(repeats(r.size))}
-		script := func(program, file string) (*exec.Cmd, error) {
-			return exec.CommandContext(ctx, program, append([]string{filepath.Join(r.root, "bench/sweep", file)}, args...)...), nil
+		script := func(file string) (*exec.Cmd, error) {
+			return exec.CommandContext(ctx, r.interpreter(sdk), append([]string{filepath.Join(r.root, "bench/sweep", file)}, args...)...), nil
 		}
 		switch sdk {
 		case "python":
-			return script(filepath.Join(r.root, "client/python/.venv/bin/python"), "driver.py")
+			return script("driver.py")
 		case "typescript":
-			return script("node", "driver.mjs")
+			return script("driver.mjs")
 		case throughSidecar:
 			args[0] = r.sidecar.Target()
 		}

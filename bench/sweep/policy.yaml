@@ -23,3 +23,12 @@ pools:
   - {name: month, scope: TENANT, capacity: 100000, window: MONTH}
   - {name: user, scope: KEY, key: user, capacity: 1000, window: DAY}
   tenants: {plans: {pro: {max_active: 50}}}
+- {name: celery}
+- {name: bullmq}
+- {name: commands}
+- name: llm
+  usage: {by: [model]}
+  buckets: [&tokens {name: tokens, scope: POOL, capacity: 90000000000, refill: 100000000000, period: 1m, meter: tokens}]
+- name: llm-budget
+  usage: {by: [model]}
+  buckets: [*tokens, {name: budget, scope: TENANT, money: 1000000.00, window: MONTH, meter: money}]
