@@ -84,12 +84,38 @@ func formField(name string) string {
 	return foldField("." + strings.Join(strings.FieldsFunc(name, func(r rune) bool { return r == '[' || r == ']' }), "."))
 }
 
+// A place is a key in an object, whose own field is parent. top means that the object is not inside another value.
+type place struct {
+	parent, key string
+	top         bool
+}
+
+// knownField is what follows from a place. Most keys of a conversation or a batch repeat, so untagJSON keeps up to maxKnownFields.
+type knownField struct {
+	key, field string
+	mayHoldID  bool
+}
+
+const maxKnownFields = 1024
+
+func (p OwnedPath) fieldAt(at place, envelope string) knownField {
+	field := at.parent + "." + foldField(at.key)
+	if at.top && field == envelope {
+		field = ""
+	}
+	if len(field) > maxValueBytes { // bounds the work for each value; only both ends can match
+		field = field[:maxValueBytes/2] + field[len(field)-maxValueBytes/4:]
+	}
+	return knownField{at.key, field, p.inRequest(field, "files/any")}
+}
+
 // untagJSON replaces the IDs in a series of JSON values. Each has its request in the field envelope, unless that is "".
 func (p OwnedPath) untagJSON(text []byte, envelope string, untag Untag) ([]byte, error) {
 	d := jsontext.NewDecoder(bytes.NewBuffer(text), jsontext.AllowDuplicateNames(true), jsontext.AllowInvalidUTF8(true))
 	var out []byte
-	var open []string // the fields of the enclosing objects and arrays
-	var key, field string
+	var open []knownField // the fields of the enclosing objects and arrays
+	var in knownField
+	fields := map[place]knownField{}
 	for copied := 0; ; {
 		parent, count := d.StackIndex(d.StackDepth())
 		start := int(d.InputOffset())
@@ -101,24 +127,26 @@ func (p OwnedPath) untagJSON(text []byte, envelope string, untag Untag) ([]byte,
 		} else if err != nil {
 			return nil, fmt.Errorf("the JSON is invalid after byte %d", start)
 		}
-		switch kind := token.Kind(); {
+		key, field, kind := in.key, in.field, token.Kind()
+		switch {
 		case kind == '}' || kind == ']':
-			field, open = open[len(open)-1], open[:len(open)-1]
+			in, open = open[len(open)-1], open[:len(open)-1]
 		case parent == '{' && count%2 == 0:
-			key = token.String()
-			field = open[len(open)-1] + "." + foldField(key)
-			if len(open) == 1 && field == envelope {
-				field = ""
+			var found bool
+			outer, top := open[len(open)-1].field, len(open) == 1
+			in, found = fields[place{outer, token.String(), top}] // a key that is only looked up is not allocated
+			if !found {
+				in = p.fieldAt(place{outer, token.String(), top}, envelope)
 			}
-			if len(field) > maxValueBytes { // bounds the work for each value; only both ends can match
-				field = field[:maxValueBytes/2] + field[len(field)-maxValueBytes/4:]
+			if !found && len(fields) < maxKnownFields {
+				fields[place{outer, in.key, top}] = in
 			}
 		case kind == '{' || kind == '[':
 			if slices.Contains(historyFields, field) && p.inRequest(field, "") && (kind == '[' || field != ".conversation") {
 				return nil, fmt.Errorf("%.64q must be a string", key)
 			}
-			open = append(open, field)
-		case !p.inRequest(field, "files/any"): // no value would be an ID here, so a long text is not copied
+			open = append(open, in)
+		case !in.mayHoldID: // no value would be an ID here, so a long text is not copied
 		case kind == '"' && namesGeminiBatch(field, token.String()):
 			return nil, errUnreadBatch
 		case kind == '"' && token.String() != "" && p.inRequest(field, token.String()):

@@ -39,8 +39,11 @@ func (s *scanner) restart() {
 }
 
 func (s *scanner) scan(data []byte) {
-	for _, b := range data {
+	for i := 0; i < len(data); i++ {
+		b := data[i]
 		switch {
+		case s.inString && s.text.n == 0 && b != '"' && b != '\\':
+			i += s.takePlain(data[i:]) - 1
 		case s.inString:
 			s.inString = s.text.add(b)
 			if s.inString {
@@ -63,6 +66,16 @@ func (s *scanner) scan(data []byte) {
 			s.keep(b)
 		}
 	}
+}
+
+// takePlain takes a string's bytes up to the next quote or escape, and returns how many. Most of a response is such text.
+func (s *scanner) takePlain(data []byte) (n int) {
+	for n < len(data) && data[n] != '"' && data[n] != '\\' {
+		n++
+	}
+	s.text.bytes += int64(n)
+	s.start = append(s.start, data[:min(n, maxValueBytes-len(s.start))]...)
+	return n
 }
 
 func (s *scanner) keep(b byte) {
