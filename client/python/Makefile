@@ -32,7 +32,7 @@ api-check: deps
 	../../tools/compat/check-breaks.sh python $(BIN)/python scripts/api_check.py "$(RELEASE_DIR)/client/python/src" src
 
 # The other scripts in e2e/python are older than this check.
-E2E_SCRIPTS := $(wildcard ../../e2e/python/page_*.py) $(wildcard ../../e2e/python/llm_*.py) ../../e2e/selfhosted/to_gguf.py $(wildcard ../../e2e/middleware/pythonapps/*.py ../../bench/web/python/*.py) ../../bench/sweep/driver.py
+E2E_SCRIPTS := $(wildcard ../../e2e/python/page_*.py) $(wildcard ../../e2e/python/llm_*.py) ../../e2e/selfhosted/to_gguf.py $(wildcard ../../e2e/middleware/pythonapps/*.py ../../bench/web/python/*.py ../../bench/sweep/*.py)
 
 OTHER_SOURCES := ../../tools ../../examples
 
@@ -43,7 +43,7 @@ lint: docs-deps
 	$(BIN)/ruff format --check . $(OTHER_SOURCES)
 	$(BIN)/mypy
 	$(BIN)/mypy --ignore-missing-imports ../../bench/web/python/*.py  # the Redis limiters are installed only for that benchmark
-	for example in ../../examples/*/*.py ../../bench/sweep/driver.py; do $(BIN)/mypy --no-error-summary $$example || exit 1; done
+	for example in ../../examples/*/*.py ../../bench/sweep/*.py; do $(BIN)/mypy --no-error-summary $$example || exit 1; done
 
 # The tests mostly wait, so JOBS of them run at once. SHORT=1 leaves out those that are marked as slow.
 JOBS ?= 4

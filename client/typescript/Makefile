@@ -24,6 +24,7 @@ lint: build
 	node_modules/.bin/eslint .
 	node_modules/.bin/tsc --ignoreConfig --noEmit --allowJs --strict --skipLibCheck --module nodenext --target es2025 --types node scripts/api-check.mjs
 	node_modules/.bin/tsc --ignoreConfig --noEmit --strict --skipLibCheck --module nodenext --target es2025 test/types.mts
+	node_modules/.bin/tsc --ignoreConfig --noEmit --strict --skipLibCheck --module nodenext --target es2025 --types node ../../bench/sweep/tasks.mts
 	node_modules/.bin/tsc --project ../../examples
 	cd ../../examples && "$(CURDIR)/node_modules/.bin/eslint" --config "$(CURDIR)/eslint.config.mjs" .
 	cd ../../bench && "$(CURDIR)/node_modules/.bin/eslint" --config "$(CURDIR)/eslint.config.mjs" web/typescript sweep
