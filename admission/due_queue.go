@@ -2,6 +2,7 @@ package admission
 
 import (
 	"cmp"
+	"strings"
 
 	"github.com/admitd/admit/admission/internal/slab"
 )
@@ -120,6 +121,7 @@ func (x *dueIndex) queueOf(key queueName) *queue {
 	if q != nil {
 		return q
 	}
+	key.keys.keys = Keys(strings.Clone(string(key.keys.keys))) // or it would keep the unread keys of its first job
 	q = &queue{route: r, group: key.group, size: key.size, keys: key.keys}
 	r.queues++
 	q.charge(1)
@@ -199,7 +201,7 @@ func (x *dueIndex) link(e *dueJob) {
 	q := e.queue
 	x.jobs.pack(e)
 	if q.row != nil && q.head == e.place() { // it was unlinked to be written
-		q.first = e
+		q.setFirst(e)
 	}
 	q.queued++
 	q.countInGroup(1)

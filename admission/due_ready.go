@@ -104,7 +104,8 @@ func (x *dueIndex) unready(q *queue) {
 	q.signalKeys()
 	x.listInGroup(q, false)
 	x.dueQueues.Delete(q.row.item())
-	q.row, q.first = nil, nil
+	q.row = nil
+	q.setFirst(nil)
 	x.fair.markDirty(q.route.flow)
 	x.place(q)
 }
@@ -184,7 +185,8 @@ func (x *dueIndex) ready(q *queue) {
 		first, _ = x.firstQueued(q)
 	}
 	q.row = &queueRow{version: x.version, queue: q, paused: q.inPausedGroup(), countedTo: place{first: beginning}, since: x.stamp()}
-	q.head, q.first = first.at, x.jobs.job(first.ref)
+	q.head = first.at
+	q.setFirst(x.jobs.job(first.ref))
 	if q.keyed() {
 		x.seq++
 		q.row.arrival = x.seq

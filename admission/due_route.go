@@ -139,7 +139,8 @@ func (x *dueIndex) movedHead(q *queue, to treeItem) {
 	if q.head == to.at {
 		return
 	}
-	q.head, q.first = to.at, x.jobs.job(to.ref)
+	q.head = to.at
+	q.setFirst(x.jobs.job(to.ref))
 	if q.owner != nil {
 		q.owner.ready(q.row.paused).Fix(q.sibling)
 	}

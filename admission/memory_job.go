@@ -18,7 +18,9 @@ const (
 	kindBytes = 192
 	// codeBytes is a tenantCode.
 	codeBytes = 128
-	// headBytes is the unpacked copy of a queue's first job, and headTermsBytes that of its extra fields.
+	// unpackedBytes is a job that is not a record, without its texts.
+	unpackedBytes = 160
+	// headBytes is the unpacked copy of a queue's first job, with a short key, and headTermsBytes that of its extra fields.
 	headBytes, headTermsBytes = 256, 160
 	// tallyBytes is a group's item in dueIndex.groupTallies.
 	tallyBytes = 128
@@ -122,6 +124,25 @@ func (q *queue) packedBytes() int64 {
 		head += headTermsBytes + textBytes(q.keys.lock, q.keys.lock, string(q.keys.keys))
 	}
 	return q.bytes() + head + textBytes(q.group)
+}
+
+// setFirst replaces the unpacked copy of the queue's first job, and charges for those of its texts that the queue's own
+// size does not cover.
+func (q *queue) setFirst(e *dueJob) {
+	q.route.flow.tenant.chargeJobs(e.headTextBytes()-q.first.headTextBytes(), 0)
+	q.first = e
+}
+
+// headTextBytes is 0 for nil.
+func (e *dueJob) headTextBytes() int64 {
+	if e == nil {
+		return 0
+	}
+	bytes := max(unpackedBytes+textBytes(e.key)-headBytes, 0)
+	if e.extra != nil {
+		bytes += textBytes(string(e.extra.terms.keys), string(e.extra.terms.costs))
+	}
+	return bytes
 }
 
 func (r *route) charge(n int64) {

@@ -100,6 +100,7 @@ func permitBytes(r *requestTerms) int64 {
 // chargePart adds n parts of a batch permit, for the job with that key, to the tenant's claims.
 func (t *tenant) chargePart(job string, n int64) {
 	t.chargeClaims(n * (partBytes + lastQueueBytes + textBytes(job)))
+	t.chargeJobs(n*unpackedBytes, 0)
 }
 
 func (t *tenant) chargeClaims(bytes int64) {

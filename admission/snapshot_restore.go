@@ -258,7 +258,8 @@ func (r *restorer) buildIndexes() error {
 		if !ok {
 			return fmt.Errorf("ready queue %q/%q has no queued entry", row.route.name, row.group)
 		}
-		row.head, row.first = first.at, r.s.due.jobs.job(first.ref)
+		row.head = first.at
+		row.setFirst(r.s.due.jobs.job(first.ref))
 		r.s.due.listInGroup(row.queue, true)
 		r.s.due.offer(row.queue)
 	}
