@@ -35,13 +35,13 @@ type cluster struct {
 }
 
 // startCluster starts three nodes of the release, and applies the policy.
-func startCluster(t *testing.T) *cluster {
+func startCluster(t *testing.T, options ...harness.ClusterOption) *cluster {
 	t.Helper()
 	c := &cluster{t: t}
 	c.release, c.current = versions(t)
 	c.dir = harness.Folder(t)
-	c.Cluster = harness.StartCluster(t, c.dir, 3,
-		harness.With("--election-timeout", "2s"), func(n *harness.Node) { n.UseBinary(c.release.admitd) })
+	options = append(options, harness.With("--election-timeout", "2s"), func(n *harness.Node) { n.UseBinary(c.release.admitd) })
+	c.Cluster = harness.StartCluster(t, c.dir, 3, options...)
 	var addrs []string
 	for _, n := range c.Nodes {
 		conn, err := grpc.NewClient(n.Addr(), grpc.WithTransportCredentials(insecure.NewCredentials()),

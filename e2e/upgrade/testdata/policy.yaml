@@ -78,3 +78,7 @@ pools:
   usage: {}
   finished_jobs: {}
   buckets: [{name: quota, scope: TENANT, capacity: 10, one_shot: true}]
+# For full_test.go.
+- {name: yearly, usage: {}}
+- {name: backlog}
+- {name: brief}
