@@ -112,7 +112,13 @@ func (q *queue) bytes() int64 {
 	return bytes
 }
 
-func (q *queue) charge(n int64) { q.route.flow.tenant.chargeJobs(n*q.packedBytes(), n*q.bytes()) }
+func (q *queue) charge(n int64) {
+	t, bytes := q.route.flow.tenant, n*q.packedBytes()
+	t.chargeJobs(bytes, n*q.bytes())
+	if q.keyed() {
+		t.keyedQueueBytes += bytes
+	}
+}
 
 // packedBytes returns the size of a queue of packed jobs.
 func (q *queue) packedBytes() int64 {

@@ -12,8 +12,8 @@ import (
 // record. This file checks the two operations that can give such queues to many stored jobs: a redrive, and a policy
 // that reads more of their keys.
 
-// noRoomToRevive returns why a dead letter cannot have a queue, or nil. A redrive may take a tenant an eighth beyond its
-// allowance, because one whose dead letters fill it could otherwise never run them.
+// noRoomToRevive returns why a dead letter cannot have a queue, or nil. A tenant whose dead letters fill its allowance must
+// still be able to run them, so its queues may always take an eighth of that, or a small tenant's share.
 func (s *State) noRoomToRevive(e *dueJob) *Error {
 	m, f, t := &s.memory, e.flow(), e.terms()
 	if m.Budget == 0 || !s.featureLevel.has(packJobs) || (t.lock == "" && f.lane.pool.keysRead(e.category, t.keys) == "") {
@@ -21,11 +21,12 @@ func (s *State) noRoomToRevive(e *dueJob) *Error {
 	}
 	c := m.check(f.tenant.id, f.lane)
 	at := c.limit(backlogPart, queueBytes)
-	if allowed := at.Capacity - at.Reserve; at.Used < allowed+allowed/reserveDivisor || c.fitsTable(jobTable, queueBytes) {
+	always := max((at.Capacity-at.Reserve)/reserveDivisor, m.free(&c.all, backlogPart)/smallShareDivisor)
+	if !at.full() || f.tenant.keyedQueueBytes <= always {
 		return nil
 	}
 	return memoryError(at, fmt.Sprintf("tenant %q holds %s of jobs, and a dead letter with a lock key or keys grows when it is queued; "+
-		"redrive the rest once the queued jobs have run", f.tenant.id, formatBytes(at.Used)))
+		"redrive the rest once its queued jobs have run, redrive other tenants by name", f.tenant.id, formatBytes(at.Used)))
 }
 
 // checkNewQueues refuses a policy whose KEY buckets would split the queued jobs into more queues than fit. Those may

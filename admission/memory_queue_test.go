@@ -60,8 +60,11 @@ func TestARedriveStopsAtItsTenantsMemory(t *testing.T) {
 func TestAFullTenantRedrivesJobsThatShareTheirQueues(t *testing.T) {
 	s := tell(t, PoolPolicy{})
 	s.quick = true
-	s.do(SetMemoryBudget{testBudget / 4})
+	s.do(SetMemoryBudget{testBudget / 2})
 	dead := s.failUntilRefused(func(spec *JobSpec, n int) { spec.LockKey = fmt.Sprint(n % 10) })
+	for _, other := range []string{"globex", "initech"} { // they lower its allowance
+		s.untilRefused(func(id string) bool { return s.plan(JobSpec{Tenant: other, Key: id, DueAt: s.w * 2})[0].Status == Scheduled })
+	}
 	n, err := s.redriveAll()
 	want(t, "error", err, nil)
 	want(t, "redriven", n, dead)

@@ -41,6 +41,8 @@ type tenant struct {
 	shares collection.Tree[expiry]
 	// keyedJobs counts the tenant's jobs with a lock key or keys.
 	keyedJobs int64
+	// keyedQueueBytes is the size of the queues that those are in.
+	keyedQueueBytes int64
 	// keepers counts its work in pool.keepers.
 	keepers  int
 	holdings holdings
