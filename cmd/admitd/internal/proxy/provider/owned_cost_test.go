@@ -63,10 +63,11 @@ func BenchmarkTagIDs(b *testing.B) {
 
 func TestRepeatedKeysAreClassifiedOnce(t *testing.T) {
 	const items = 1000
-	for name, req := range map[string]Request{"conversation": chatOf(items), "batch": batchFileOf(items)} {
+	// A batch's url could hold an ID, so it is copied. The race detector adds an allocation for each line.
+	for below, req := range map[float64]Request{3: chatOf(items), 4: batchFileOf(items)} {
 		allocations := testing.AllocsPerRun(1, func() { untagCopy(t, req) })
-		if allocations >= 3*items { // a batch's url could hold an ID, so it is copied
-			t.Errorf("%s of %d items: %.0f allocations, want fewer than three for each", name, items, allocations)
+		if allocations >= below*items {
+			t.Errorf("%s with %d items: %.0f allocations, want fewer than %.0f for each", req.Path, items, allocations, below)
 		}
 	}
 }
