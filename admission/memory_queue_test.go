@@ -63,7 +63,9 @@ func TestAFullTenantRedrivesJobsThatShareTheirQueues(t *testing.T) {
 	s.do(SetMemoryBudget{testBudget / 2})
 	dead := s.failUntilRefused(func(spec *JobSpec, n int) { spec.LockKey = fmt.Sprint(n % 10) })
 	for _, other := range []string{"globex", "initech"} { // they lower its allowance
-		s.untilRefused(func(id string) bool { return s.plan(JobSpec{Tenant: other, Key: id, DueAt: s.w * 2})[0].Status == Scheduled })
+		s.untilRefused(func(id string) bool {
+			return s.plan(JobSpec{Tenant: other, Key: id, DueAt: s.w * 2})[0].Status == Scheduled
+		})
 	}
 	n, err := s.redriveAll()
 	want(t, "error", err, nil)

@@ -88,6 +88,7 @@ func allAdvice(t *testing.T) []advice {
 		{knownLimits, "a `batch` without `shared`", hasLowerLane, func(p *admitv1.Pool) { lowestLane(p).Batch = &admitv1.Batch{Size: new(int64(5))} }},
 		{knownLimits, "Add a POOL bucket", nil, add(t, "buckets: [{name: spread, scope: POOL, capacity: 10, refill: 10, period: 1s, charge: PERMIT}]")},
 		{knownLimits, "a KEY bucket without `all_tenants`", nil, add(t, "buckets: [{name: to, scope: KEY, key: to, capacity: 5, refill: 5, period: 1m, charge: PERMIT}]")},
+		{knownLimits, "Raise the pool's [`events.max_count`]", nil, add(t, "events: {max_count: 1000000}")},
 		{knownLimits, "raise `limits.ended_permits`", nil, add(t, "limits: {ended_permits: 500000}")},
 		{knownLimits, "`limits.entries_per_tenant`", nil, add(t, "limits: {entries_per_tenant: 200000}")},
 		{knownLimits, "Shorten `usage.retention`, record fewer keys in `usage.by`", nil, func(p *admitv1.Pool) {
