@@ -39,7 +39,7 @@ func (s *State) checkNewQueues(next *Policy) *Error {
 	room := max(c.allowance(backlogPart, false), s.memory.free(&c.all, backlogPart)/smallShareDivisor)
 	for _, p := range s.pools.list {
 		cfg := policy.FindPool(next, p.name)
-		// A queue is less than that many times the size of any job in it.
+		// The jobs need not be read if even a queue for each would fit. A queue is under queueBytes/recordBytes times its job's size.
 		if cfg == nil || !p.lacksKeyOf(cfg) || p.holdings.jobs*queueBytes/recordBytes <= room {
 			continue
 		}
